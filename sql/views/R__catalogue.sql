@@ -138,6 +138,11 @@ CREATE OR REPLACE VIEW lease.finding_types (code, choices, forbids) AS VALUES
   ('quarantine_off', NULL::text[], NULL::text[]),
   ('column_unchecked', NULL::text[], NULL::text[]),
   ('orphans_in_doubt', NULL::text[], NULL::text[]),
+  ('keys_differ', NULL::text[], NULL::text[]),
+  ('wrong_store', NULL::text[], NULL::text[]),
+  ('store_unfit', NULL::text[], NULL::text[]),
+  ('store_down', NULL::text[], NULL::text[]),
+  ('file_archived', NULL::text[], NULL::text[]),
   ('not_applied', NULL::text[], NULL::text[]),
   ('related_table_open', NULL::text[], NULL::text[]),
   ('tables_unseen', NULL::text[], NULL::text[]),
@@ -158,7 +163,8 @@ CREATE OR REPLACE VIEW lease.finding_types (code, choices, forbids) AS VALUES
   ('django_untested', NULL::text[], NULL::text[]),
   ('default_not_kept', NULL::text[], NULL::text[]),
   ('deletes_at_once', NULL::text[], NULL::text[]),
-  ('thumbnails_stay', NULL::text[], NULL::text[]);
+  ('thumbnails_stay', NULL::text[], NULL::text[]),
+  ('storage_by_row', NULL::text[], NULL::text[]);
 COMMENT ON VIEW lease.finding_types IS 'The choices that each finding offers or rules out. Internal.';
 GRANT SELECT ON lease.choice_types, lease.finding_types TO lease_coordinator, lease_reader;
 

@@ -1,4 +1,4 @@
-"""The Deleter follows every row of deletions.txt, mentions.txt and places.txt, on a real folder."""
+"""The Deleter follows every row of the rule tables for files, on a real folder."""
 
 import functools
 import re
@@ -11,21 +11,22 @@ import leasehold.testing
 from rule_tables import HERE, rows
 
 KEY = "docs/a"
-PATHS = {"live": KEY, "copy": f".quarantine/{KEY}"}
+PATHS = {"live": KEY, "copy": f".quarantine/~/{KEY}/{32 * '0'}", "old": f".quarantine/{KEY}"}
 DELETIONS, MENTIONS, PLACES = rows("deletions", 8), rows("mentions", 3), rows("places", 3)
 files = leasehold._files
 
 
 def fill(folder, before):
     for name, path in PATHS.items():
-        if before in (name, "both"):
+        if name in before.replace("both", "live copy").split():
             (folder / path).parent.mkdir(parents=True)
             (folder / path).write_text(name)
     return folder
 
 
 def contents_of(folder):
-    found = {name: (folder / path).read_text() for name, path in PATHS.items() if (folder / path).exists()}
+    paths = {name: folder.glob(path.replace(32 * "0", 32 * "[0-9a-f]")) for name, path in PATHS.items()}
+    found = {name: " and ".join(texts) for name in paths if (texts := [path.read_text() for path in paths[name]])}
     return " ".join(name if name == text else f"{name}={text}" for name, text in found.items()) or "none"
 
 
@@ -58,6 +59,78 @@ def test_deletion(tmp_path, row):
     (folder := tmp_path / "store").mkdir()
     outcome, fate, events = delete(fill(folder, row[3]), tmp_path / "db", *row[:3])
     assert [outcome, contents_of(folder), fate, " ".join(events) or "-"] == row[4:]
+
+
+def test_quarantine__has_a_new_place_each_time_and_leaves_no_folder(tmp_path):
+    steps, places = files.quarantine.Quarantine(leasehold.FolderStore(fill(tmp_path, "live"))), set()
+    for _ in range(2):
+        steps.remove(KEY, False)
+        places.update(steps.copies_of(KEY))
+        steps.keep(KEY, None, False)
+    assert len(places) == 2 and not (tmp_path / ".quarantine/~" / KEY).exists()
+
+
+class Flawed(leasehold.FolderStore):
+    def __init__(self, path, flaw):
+        super().__init__(path)
+        self.flaw = flaw
+
+    def refuse(self, flaw, error=PermissionError):
+        if self.flaw == flaw:
+            raise error
+
+    def exists(self, key):
+        return self.refuse("silent") or super().exists(key)
+
+    def put_probe(self, key):
+        self.refuse("no-put", NotImplementedError), self.refuse("denied"), super().put_probe(key)
+
+    def objects(self, folder):
+        return self.refuse("no-list", NotImplementedError) or super().objects(folder)
+
+    def move(self, source, target):
+        self.refuse("no-back" if source.startswith(".quarantine/") else "no-move"), super().move(source, target)
+        if self.flaw == "copies":
+            super().put_probe(source)
+
+
+@pytest.mark.parametrize("row", rows("stores", 6), ids=" ".join)
+def test_store(tmp_path, row):
+    quarantine, has, named, attempt, flaw, expected = row
+    folder, code = tmp_path / "store", "-"
+    if has != "gone":
+        (folder / ".quarantine" if has == "copy" else folder).mkdir(parents=True)
+    if has not in ("gone", "none"):
+        (folder / has.replace("copy", ".quarantine/due")).touch()
+    before = [path for path in folder.rglob("*") if path.is_file()]
+    proof = files.proof.Proof(files.quarantine.Quarantine(Flawed(folder, flaw)), quarantine == "on")
+    try:
+        proof.require("", ["due"], named.strip("-").split, lambda: attempt == "begun")
+    except leasehold.LeaseError as fault:
+        code = leasehold._message.split(str(fault))[1]
+    assert code == expected and [path for path in folder.rglob("*") if path.is_file()] == before
+
+
+def test_store_without_a_listing__has_its_file_where_it_finds_it(tmp_path, caplog):
+    files.quarantine.Quarantine(Flawed(fill(tmp_path, "live"), "no-list")).remove(KEY, False)
+    assert contents_of(tmp_path) == "old=live" and "anybody can guess it" in caplog.text
+
+
+@pytest.mark.parametrize(("events", "delay"), rows("outages", 2))
+def test_outage(events, delay):
+    outage = files.outage.Outage()
+    for name, second in (event.split("@") for event in events.split()):
+        last = outage.note_success(int(second)) if name == "ok" else outage.delay_for(name, int(second))
+    assert last == (None if delay == "-" else int(delay))
+
+
+@pytest.mark.parametrize(("bases", "value", "key"), rows("urls", 3))
+def test_url(bases, value, key):
+    if key == "refused":
+        with pytest.raises(ValueError, match="a base must be a URL"):
+            leasehold.url_key(*bases.split())
+    else:
+        assert (leasehold.url_key(*bases.split())(value) or "-") == key
 
 
 @pytest.mark.parametrize(("name", "text", "answer"), MENTIONS)

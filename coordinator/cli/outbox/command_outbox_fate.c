@@ -47,22 +47,43 @@ static void write_query(const struct dialect *in, bool is_for_key, struct buf *s
                     in->fates, in->rows);
 }
 
-static void print_row(void *output, const struct app_row *row) {
-    output_row(output, row->values);
+struct listing {
+    struct output output;
+    bool has_row;
+};
+
+static void print_row(void *context, const struct app_row *row) {
+    struct listing *listing = context;
+    output_row(&listing->output, row->values);
+    listing->has_row = true;
 }
 
+static bool print_rows(struct app_db *db, const char *sql, const char *kind, const char *second,
+                       struct listing *listing, struct error *error) {
+    return app_db_query(db, sql, (const char *const[]){kind, second}, 2, &(struct app_reader){print_row, listing},
+                        error);
+}
+
+/* Counts the keys that are known. An erasure has a record of its own, which no later decision replaces. */
 static bool list(struct cli *cli, struct app_db *db, const char *fate, size_t *ret_count, struct error *error) {
     const struct arguments *arguments = &cli->arguments;
     bool has_keys = arguments->word_count > 1, is_ok = true;
-    struct buf sql = BUF_INIT;
-    struct output output;
+    struct buf sql = BUF_INIT, erasure = BUF_INIT;
+    struct listing listing;
     write_query(&dialects[app_db_dialect(db)], has_keys, &sql);
-    output_begin(&output, cli->out, cli->format, cli->colored, columns, sizeof columns / sizeof *columns);
-    for (size_t i = has_keys; is_ok && i < arguments->word_count; i++) {
-        const char *const parameters[] = {arguments->words[0], has_keys ? arguments->words[i] : fate};
-        is_ok = app_db_query(db, buf_text(&sql), parameters, 2, &(struct app_reader){print_row, &output}, error);
+    output_begin(&listing.output, cli->out, cli->format, cli->colored, columns, sizeof columns / sizeof *columns);
+    if (!has_keys)
+        is_ok = print_rows(db, buf_text(&sql), arguments->words[0], fate, &listing, error);
+    for (size_t i = 1; is_ok && i < arguments->word_count; i++) {
+        listing.has_row = false;
+        buf_reset(&erasure);
+        buf_appendf(&erasure, "~erased/%s", arguments->words[i]);
+        is_ok = print_rows(db, buf_text(&sql), arguments->words[0], arguments->words[i], &listing, error) &&
+                print_rows(db, buf_text(&sql), arguments->words[0], buf_text(&erasure), &listing, error);
+        *ret_count += listing.has_row;
     }
-    *ret_count = output_end(&output);
+    output_end(&listing.output);
+    buf_release(&erasure);
     buf_release(&sql);
     return is_ok;
 }

@@ -200,6 +200,9 @@ class Year(Site):
         elif code == "transfer_differs":
             self.listed.add(payment_of(subject))
             taken = "dismiss"
+        elif code == "outbox_refused":  # the forwarder's own word for a held outbox
+            assert "outbox_held" in offered and "is held" in cause, problem
+            return
         elif code == "outbox_held":
             taken = "restored"
         elif "could not see which tables" in cause:  # MariaDB's default

@@ -228,7 +228,7 @@ def test_manual__sends_and_quarantines_and_a_second_apply_changes_nothing(reques
         eventually(has_ended, 180, "each transfer is recorded", every=0.5)
         expected = [f"account-{number + 1} 70" for number in range(CONTRACTS)]
         assert sorted((folder / "statement").read_text().splitlines()) == sorted(expected)
-        eventually(lambda: list(folder.glob("media/.quarantine/**/계약서.txt")), 60, "the file is quarantined")
+        eventually(lambda: list(folder.glob("media/.quarantine/**/계약서.txt/*")), 60, "the file is quarantined")
         assert not list(folder.glob("media/documents/*"))
         eventually(lambda: [row for row in ctl("stuck", "-o", "json").json if row["problem"] not in NOISE] == [], 60)
         found = ctl("doctor", folder / "leasehold.ini", "-o", "json").json

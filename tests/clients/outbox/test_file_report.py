@@ -2,6 +2,7 @@
 """The report of a plain Deleter, and its check of declared columns, on each server."""
 
 import json
+import os
 import re
 import secrets
 from urllib.parse import quote, unquote
@@ -176,7 +177,11 @@ def test_report__names_the_schemas_that_keep_files_or_cannot_be_read(site, caplo
         with leasehold.testing.Kit():  # for its outbox
             deleter = leasehold.Deleter(columns, site.store, database=lambda: driver.connect(**login))
             found = report(site, deleter, **options)
-        return [f"{its_type} {re.sub('_.*', '', subject)}" for its_type, subject in found if its_type != "total"]
+        return [
+            f"{its_type} {re.sub('_.*', '', subject)}"
+            for its_type, subject in found
+            if its_type not in ("total", "folder")
+        ]
 
     with pytest.raises(leasehold.LeaseError, match=r"secret_\w+.document.file cannot be checked"):
         findings()
@@ -227,8 +232,84 @@ def test_report__queues_nothing_in_doubt(site):
     assert "lacks 2" in refusal(site.deleter())
     site.put("f"), site.use("f")
     assert of_type(report(site, site.deleter(), queue="docs/"), "total")["newly queued"] == "1"
-    assert of_type(report(site, site.deleter(), queue=""), "skipped").keys() == {"b.png", "c.png"}
+    found = report(site, site.deleter(), queue="")
+    assert (list(of_type(found, "mentioned")), list(of_type(found, "skipped"))) == (["b.png"], ["c.png"])
     assert site.app.keys() == ["docs/d.png", "e.png"]
+
+
+def test_orphan__is_kept_by_its_name_in_any_encoding(site):
+    spelled = {
+        "my photo.png": f"{CDN}my%20photo.png",
+        "docs/사진.png": CDN + quote("docs/사진.png"),
+        "docs/R&D.png": f"{CDN}docs/R&amp;D.png",
+        "docs/moved.png": "https://old.example/docs/moved.png",
+        "docs/flat.png": "https://old.example/x/flat.png?v=2",
+    }
+    used = [f"u/{number}/face.png" for number in range(3)]
+    site.put(*spelled, *used, "u/9/face.png", "backup/a.sql"), site.use(*spelled.values(), *(CDN + one for one in used))
+
+    def findings(key, **options):
+        columns = leasehold.Columns(leasehold.Column("document.file", key=key))
+        return report(site, leasehold.Deleter(columns, site.store, database=site.connect), queue="", **options)
+
+    asked = []
+    found = findings(lambda url: url[len(CDN) :] if url.startswith(CDN) else None, confirm=asked.append)
+    assert (asked, site.app.keys()) == ([2], []) and "[keys_differ]" in found["doubt", "keys"]
+    assert of_type(found, "mentioned").keys() == {*spelled} - {"docs/flat.png"}
+    assert of_type(found, "skipped").keys() == {"docs/flat.png"}
+    assert {name: "your application uploads" in text for name, text in of_type(found, "folder").items()} == {
+        "backup/": False,
+        "u/": True,
+    }
+    found = findings(leasehold.url_key(CDN, "https://old.example"))
+    assert of_type(found, "mentioned").keys() == {"docs/R&D.png"} and ("doubt", "keys") not in found
+    assert site.app.keys() == ["backup/a.sql", "u/9/face.png"]
+
+
+def test_columns__are_read_whatever_their_type_or_refused(site):
+    text = "'<img src=\"/사진 1.png\">'"
+    if site.app.is_mysql:
+        kinds = {"longblob": text, "json": "JSON_ARRAY('사진 1.png')"}
+    else:
+        large = f"lo_from_bytea(0, convert_to({text}, 'UTF8'))"
+        kinds = {"oid": large, "text": f"{large}::text", "bytea": f"convert_to({text}, 'UTF8')"}
+        kinds |= {"text[]": "ARRAY['사진 1.png', 'b']", "jsonb": "to_jsonb('사진 1.png'::text)"}
+    site.put("사진 1.png", "orphan.png", "used"), site.use("used")
+    for sort, value in kinds.items():
+        site.app.query(f"CREATE TABLE post (body {sort})"), site.app.query(f"INSERT INTO post VALUES ({value}), (NULL)")
+        if sort in ("oid", "text"):
+            site.app.query("INSERT INTO post VALUES ('4000000000')")  # its large object is gone
+            assert ("column", "post.body") in report(site, site.deleter())
+        for contains in {True, sort in ("longblob", "text", "bytea")}:
+            column = leasehold.Column("post.body", contains=contains)
+            with site.connect() as connection:
+                assert list(leasehold.Columns(column)(connection, ["사진 1.png", "orphan.png"])) == ["사진 1.png"]
+            found = report(site, site.deleter(column))
+            assert (list(of_type(found, "orphan")), of_type(found, "missing")) == (["orphan.png"], {}), sort
+        site.app.query("DROP TABLE post")
+    zipped = ("blob", "UNHEX('1f8b08')") if site.app.is_mysql else ("bytea", "decode('1f8b08', 'hex')")
+    for sort, value in zipped, ("bigint", "1"):
+        site.app.query(f"CREATE TABLE post (body {sort})"), site.app.query(f"INSERT INTO post VALUES ({value})")
+        refusal = pytest.raises(leasehold.LeaseError, match="post.body cannot be checked.*(UTF-8|no text)")
+        with refusal, site.connect() as connection:
+            leasehold.Columns(leasehold.Column("post.body", contains=True))(connection, ["orphan.png"])
+        site.app.query("DROP TABLE post")
+
+
+@pytest.mark.parametrize("server", SERVERS)
+def test_report__needs_no_outbox_and_passes_an_unreadable_folder(request, tmp_path, monkeypatch, server):
+    def scandir(path):  # root could read any folder
+        if str(path).endswith("lost+found"):
+            raise PermissionError(13, "Permission denied")
+        return real(path)
+
+    with app_on(server, request) as app:
+        site, real = Folder(app, tmp_path), os.scandir
+        site.put("used", "orphan", "lost+found/1"), site.use("used"), monkeypatch.setattr(os, "scandir", scandir)
+        found = report(site, site.deleter())
+        assert (list(of_type(found, "orphan")), list(of_type(found, "unreadable"))) == (["orphan"], ["lost+found/"])
+        with pytest.raises(leasehold.LeaseError, match="no outbox"):
+            report(site, site.deleter(), queue="")
 
 
 def test_report__asks_a_function_and_bounds_its_search(site, monkeypatch):

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from file_service import QUOTA, Archive, Service, django, site_of, spring
+from folders import without_token
 from processes import run
 from waiting import eventually
 
@@ -164,8 +165,11 @@ def test_look_first_and_restore(request, framework, server):
         site.app.forwarder(site.place)
         site.end_delays_of_files()
         live, held = {"documents/kept", "placeholders/face", "thumbnails/a"}, ["documents/사진", "documents/orphan 1+1"]
-        assert site.objects().keys() == live | {f".quarantine/{key}" for key in held}
-        assert site.store.head_object(Bucket="files", Key=f".quarantine/{held[1]}")["ContentType"] == "image/png"
+        places = {without_token(key): key for key in site.objects()}
+        assert places.keys() == live | {f".quarantine/{key}" for key in held} and places.keys() & site.objects() == live
+        assert (
+            site.store.head_object(Bucket="files", Key=places[f".quarantine/{held[1]}"])["ContentType"] == "image/png"
+        )
         ((verb, key, _, _),) = site.run_page_command("restore", ADVICE=f"contains={column}")
         assert (verb, key) == ("restored", site.key_prefix + held[0])
         site.end_delays()

@@ -2,6 +2,8 @@
 """A Deleter with a quarantine, behind a real forwarder on each server, and what an operator can learn of its files."""
 
 import contextlib
+import threading
+import time
 import unicodedata
 
 import pytest
@@ -165,7 +167,8 @@ def test_fates__are_recorded_without_a_deadlock_with_a_save(place, site):
     editor, move = site.app.session(), site.store.move
 
     def move_during_a_save(*keys):
-        editor.ask("confirm", site.kind, ["a"], 0)
+        if keys[0] == "b":
+            editor.ask("confirm", site.kind, ["a"], 0)
         return move(*keys)
 
     site.store.move = move_during_a_save
@@ -176,6 +179,97 @@ def test_fates__are_recorded_without_a_deadlock_with_a_save(place, site):
         editor.rollback()
         site.wait_for("b")
     assert deleter.counts == {"kept": 1, "quarantined": 1}
+
+
+def reasons(place, site):
+    rows = place.database.query("SELECT DISTINCT lease, error FROM lease.errors WHERE kind = %s", (site.kind,))
+    return " ".join(error for _, error in rows)
+
+
+@pytest.mark.parametrize("quarantine", [None, DAY])
+def test_a_worker_without_its_volume__waits(place, site, quarantine):
+    site.put("volume/dropped", "volume/used"), site.use("used"), site.call("enqueue", "dropped")
+    (site.path / "mount").mkdir()
+    site.store = leasehold.FolderStore(site.path / "mount")
+    with working(place, site, deleter := site.deleter(quarantine=quarantine)):
+        eventually(lambda: "[wrong_store]" in reasons(place, site), 60)
+        assert not deleter.counts and not any((site.path / "mount").iterdir())
+        (site.path / "volume").replace(site.path / "mount")
+        site.wait_for(*["dropped"] * bool(quarantine))
+        assert not (site.path / "mount/dropped").exists()
+
+        site.app.query("DELETE FROM document"), (site.path / "mount").replace(site.path / "volume")
+        site.call("enqueue", "used")
+        eventually(lambda: "has nothing in it" in reasons(place, site), 60)
+    assert sum(deleter.counts.values()) == 1
+
+
+def test_a_wrong_store__fails_its_items_after_an_hour(place, site, monkeypatch):
+    monkeypatch.setattr(leasehold._files.outage, "_LONGEST_S", 1)
+    site.use("used"), site.call("enqueue", "dropped")
+    with working(place, site, site.deleter()):
+        failed = "SELECT 1 FROM lease.timeline WHERE kind = %s AND event = 'failed' AND reason LIKE '%%[wrong_store]'"
+        eventually(lambda: place.database.query(failed, (site.kind,)), 60)
+
+
+def test_an_outage__splits_no_bundle_but_bad_files_fail_alone(place, site):
+    keys, move, is_down = [f"{number:03}" for number in range(300)], site.store.move, threading.Event()
+
+    def failing_move(source, target):
+        if source[0] != "." and ".leasehold" not in target and (is_down.is_set() or source < "012"):
+            raise OSError("the store is down")
+        move(source, target)
+
+    site.store.move = failing_move
+    site.put(*keys), is_down.set(), site.call("enqueue_all", keys)
+    own_leases = "SELECT lease FROM lease.lease WHERE kind = %s AND items IS NULL ORDER BY 1"
+    with working(place, site, site.deleter()):
+        eventually(lambda: reasons(place, site).count("[store_down]") == 3, 60)
+        is_down.clear()
+        eventually(lambda: sum(name[0] == "." for name in site.files()) == 288, 60)
+        eventually(lambda: place.database.query(own_leases, (site.kind,)) == [(key,) for key in keys[:12]], 60)
+
+
+def test_a_file_that_is_wanted_back__passes_the_backlog(place, site):
+    keys, move, is_back = [f"{number:04}" for number in range(3000)], site.store.move, (site.path / "wanted").exists
+
+    def slow_move(source, target):
+        time.sleep(0.05 * (source.isdigit() and not is_back()))
+        move(source, target)
+
+    site.store.move = slow_move
+    site.put("wanted", *keys), site.call("enqueue", "wanted")
+    with working(place, site, deleter := site.deleter()):
+        site.wait_for("wanted"), site.call("enqueue_all", keys)
+        eventually(lambda: deleter.counts["quarantined"] > 1, 60)
+        site.use("wanted"), site.call("reference", "wanted")
+        eventually(is_back, 60, every=0.02)
+        assert deleter.counts["quarantined"] < 2000
+
+
+def test_erase__removes_a_file_and_its_copy_and_says_who_asked(place, site):
+    site.put("leak", "other"), site.call("enqueue", "leak")
+    events = []
+    deleter = site.deleter(after=events.append, forget=lambda _, keys: events.append(keys))
+    with working(place, site, deleter):
+        site.wait_for("leak"), site.put("leak", ".quarantine/leak"), site.use("leak")
+        with pytest.raises(ValueError, match="who asks"):
+            deleter.erase(site.kind, "leak", actor=" ", reason="a test")
+        assert deleter.erase(site.kind, "Leak", actor="ann", reason="a test").type == "failed"
+        found = deleter.erase(site.kind, "leak", actor="김안나", reason="it's private")
+        assert (found.type, site.files(), events) == (
+            "erased",
+            ["other"],
+            ["leak"],
+        ) and "still names it" in found.detail
+        site.app.query("DELETE FROM document"), site.app.make_due(), site.wait_for()
+    rows = site.ctl("fate", site.kind, "leak").check(0).json
+    assert rows[-1]["reason"] == "erased by 김안나: it's private" and ["leak"] in events
+    site.ctl("fate", site.kind, "leak", "Leak").check(1)
+
+    site.store.delete = lambda _: None
+    assert "still has it" in deleter.erase(site.kind, "other", actor="ann", reason="a test").detail
+    assert fates(site, "other")["other"][0] == "kept"
 
 
 def test_fate__names_what_is_wrong(site):

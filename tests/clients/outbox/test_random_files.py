@@ -21,6 +21,7 @@ import pytest
 
 from audit import Books
 from file_service import ACCOUNTS, QUOTA, WAITS, Archive, Service, django, site_of, spring
+from folders import without_token
 from leasectl import Leasectl
 from outboxes import app_on
 from waiting import eventually
@@ -323,7 +324,7 @@ def test_shared_files_outlive_copies_restores_and_mistakes(request, framework, s
         print(storm.answers)
         named = storm.follow_the_report()
         site.end_delays(but={site.key_prefix + key for key in BAD_KEYS})
-        objects = site.objects().keys() - {f".quarantine/{key}" for key in BAD_KEYS}
+        objects = set(map(without_token, site.objects())) - {f".quarantine/{key}" for key in BAD_KEYS}
         assert storm.lost == [] and objects == {*site.rows().values(), *named, *BAD_KEYS}
         assert all(storm.answers[verb, "ok"] for verb in ("put", "link", "drop"))
         assert not storm.answers["put", "too late"]

@@ -1,6 +1,7 @@
 """An application with a table `document` and a folder of files, for the tests of a plain Deleter."""
 
 import os
+import re
 import secrets
 
 from frameworks import leasehold, stack_of
@@ -8,6 +9,11 @@ from shops import mysql_shop, postgresql_shop
 from waiting import eventually
 
 DAY = 86400
+
+
+def without_token(key):
+    """A hidden place in the quarantine becomes .quarantine/KEY."""
+    return re.sub(r"^\.quarantine/~/(.*)/[0-9a-f]{32}$", r".quarantine/\1", key)
 
 
 def among_tenants(app):
@@ -64,7 +70,8 @@ class Folder:
             self.app.query("INSERT INTO document VALUES (%s)", name)
 
     def files(self):
-        return sorted(str(path.relative_to(self.path)) for path in self.path.rglob("*") if path.is_file())
+        paths = (path.relative_to(self.path) for path in self.path.rglob("*") if path.is_file())
+        return sorted(without_token(str(path)) for path in paths)
 
     def call(self, method, *arguments, **options):
         """One of the outbox's, in a transaction."""

@@ -21,6 +21,7 @@ from ._errors import (
 from ._files.columns import Column, Columns
 from ._files.finding import Finding
 from ._files.store import FolderStore, Store
+from ._files.urls import url_key
 from ._item import Item
 from ._job.calendar import Calendar, Period
 from ._job.call import Outcome
@@ -88,4 +89,5 @@ __all__ = [
     "aenqueue",
     "enqueue",
     "never_connected",
+    "url_key",
 ]

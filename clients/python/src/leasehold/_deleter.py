@@ -4,24 +4,31 @@ import asyncio
 import contextlib
 import inspect
 import json
+import random
 import threading
+import time
 from collections import Counter, defaultdict
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
+from functools import partial
 from typing import Any, NamedTuple, TypeVar
 
-from . import _async, _frameworks
+from . import _async, _backend, _frameworks
 from . import _say as say
 from ._batch import Batch, Entry
 from ._db import bridge, outbox, sql
 from ._db.database import Source, check_source
 from ._errors import LeaseError
-from ._files import quarantine as steps
 from ._files.columns import Columns
+from ._files.erase import erase
 from ._files.finding import Finding
-from ._files.quarantine import PURGE, Fate
-from ._files.report import Report, Site
-from ._files.restore import restore
+from ._files.outage import FAILURES, Outage
+from ._files.proof import Proof, StoreUnproved
+from ._files.quarantine import PURGE, Fate, Quarantine
+from ._files.report import Report
+from ._files.restore import Lookout, restore
+from ._files.site import Site
 from ._files.store import Store
+from ._files.usage import find_used
 from ._item import is_undone
 from ._job.transactions import Transactions
 from ._link.kafka import log
@@ -85,6 +92,9 @@ class Deleter:
             raise TypeError("in_use must be a coroutine function for an AsyncEngine, and a plain one for an Engine")
         self._needs_loop = any(map(inspect.iscoroutinefunction, (in_use, delete, forget, after)))
         self._counts, self._lock = Counter[str](), threading.Lock()
+        self._steps = Quarantine(self._store) if self._store else None
+        self._proof = Proof(self._steps, quarantine is not None) if self._steps else None
+        self._outage, self._lookout = Outage(), Lookout()
 
     @property
     def counts(self) -> Counter[str]:
@@ -99,13 +109,15 @@ class Deleter:
         queue: str | None = None,
         delay: float = 7 * 86400,
         progress: Callable[[str], object] = log.info,
+        confirm: Callable[[int], bool] = lambda _: True,
     ) -> Iterator[Finding]:
         """Compares the `Store` with the database as you iterate, and changes nothing unless `queue` is given.
 
         `queue` is a prefix, or "" for all: at the end, its orphans that are older than `delay` are queued with it.
+        Before that, `confirm` gets their number and can decline.
         """
         with self._site() as site:
-            yield from Report(site, kind, check_delay(delay), progress).run(queue)
+            yield from Report(site, kind, check_delay(delay), progress).run(queue, confirm)
 
     def restore(self, kind: str, keys: Iterable[str] = ()) -> list[Finding]:
         """Brings these files back from the quarantine, and all that are in use."""
@@ -114,9 +126,16 @@ class Deleter:
         with self._site() as site:
             return list(restore(site, kind, list(keys)))
 
+    def erase(self, kind: str, key: str, *, actor: str, reason: str) -> Finding:
+        """Deletes this file and its quarantined copy now, even if it is in use, and records who asked and why."""
+        if not (actor.strip() and reason.strip()):
+            raise ValueError(say.ERASE_NEEDS_ACTOR())
+        with self._site() as site:
+            return erase(site, kind, key, actor, reason, lambda one: self._call_after(one, None))
+
     @contextlib.contextmanager
     def _site(self) -> Iterator[Site]:
-        if not self._store or self._is_async:
+        if not self._steps or self._is_async:
             raise TypeError("this needs a Deleter with a Store, and an in_use that is no coroutine function")
         columns = self._in_use if isinstance(self._in_use, Columns) else None
 
@@ -125,27 +144,96 @@ class Deleter:
             with transactions.begin() as opened:
                 yield opened.connection
 
-        def find_used(keys: list[str]) -> dict[str, str | None]:
+        def find_all(keys: list[str]) -> dict[str, str | None]:
             size, used = len(keys) if columns else _KEYS_PER_QUESTION, dict[str, str | None]()
             for at in range(0, len(keys), size or 1):
                 with begin() as connection:
-                    used |= _used(keys[at : at + size], lambda asked: self._in_use(connection, asked))
+                    used |= find_used(keys[at : at + size], lambda asked: self._in_use(connection, asked))
             return used
 
         with contextlib.closing(Transactions(self._database)) as transactions:
-            yield Site(self._store, begin, find_used, columns, self._quarantine is not None)
+            yield Site(self._steps.store, self._steps, begin, find_all, columns, self._quarantine is not None)
 
     def _handle(self, batch: Batch, loop: Loop) -> None:
+        lease = batch._lease
+        if fault := self._test_store(lease.kind, [entry.name for entry in batch.items]):
+            if delay := self._outage.delay_for(lease.name, time.monotonic()):
+                lease.later(delay, fault)
+            raise StoreUnproved(fault)  # dead items raise an alert even if the kind has no brake
         check, fates = self._check(batch, loop), defaultdict[Fate, list[str]](list)
-        for entry in batch.items:
-            batch.check()
-            if fate := self._settle(batch._lease.kind, entry, check, loop):
-                fates[fate].append(entry.name)
+        outage = self._settle_all(batch, check, fates, loop)
         if fates and check.remembers:
             self._record(batch, fates, loop)
+        if outage:
+            log.warning("%s is put off: %s", lease, outage[1])
+            lease.later(*outage)
         first = batch.items[0]
-        if not (batch._lease._is_bundle or first._failure or first.name in check.begun):
-            batch._lease.finish({"kept": True})
+        if not (lease._is_bundle or first._failure or first.name in check.begun):
+            lease.finish({"kept": True})
+
+    def _test_store(self, kind: str, keys: list[str]) -> str | None:
+        """Logs and returns what is wrong with it. Without keys, as at a worker's start, it tests every part."""
+        if not (self._store and self._proof) or _backend.current.outboxes is not None:
+            return None
+
+        def sample(prefix: str) -> list[str]:
+            with self._site() as site:
+                return site.sample(prefix)
+
+        def have_begun(own: list[str]) -> bool:
+            with self._site() as site, site.begin() as connection:
+                return outbox.have_begun(connection, kind, own)
+
+        try:
+            for prefix in sorted(set(map(self._store._prefix_of, keys))) or self._store._prefixes():
+                own = [key for key in keys if self._store._prefix_of(key) == prefix]
+                evidence = (
+                    (list, lambda: True) if self._is_async else (partial(sample, prefix), partial(have_begun, own))
+                )
+                self._proof.require(prefix, own, *evidence)
+        except StoreUnproved as fault:
+            log.error("%s: %s", kind, fault)
+            return str(fault)
+        except Exception as error:
+            if keys:
+                raise
+            log.warning("%s: the store is tested later, because the columns cannot be read: %s", kind, error)
+        return None
+
+    def _settle_all(
+        self, batch: Batch, check: _Check, fates: dict[Fate, list[str]], loop: Loop
+    ) -> tuple[float, str] | None:
+        """Returns a delay and its reason if the store is down. After a failure, the rest are tried in random order, so
+        that a folder of bad files is not taken for an outage."""
+        rest, failures, may_wait, is_shuffled = list(reversed(batch.items)), 0, True, False
+        while rest:
+            batch.check()
+            self._restore_ahead(batch)
+            if fate := self._settle(batch._lease.kind, entry := rest.pop(), check, loop):
+                fates[fate].append(entry.name)
+            if fate and fate.name != "kept":
+                failures = 0
+                self._outage.note_success(time.monotonic())
+            elif entry._failure and entry._failure[1]:
+                if not is_shuffled:
+                    is_shuffled = True
+                    random.shuffle(rest)
+                if (failures := failures + 1) == FAILURES and may_wait:
+                    if delay := self._outage.delay_for(batch._lease.name, time.monotonic()):
+                        return delay, say.STORE_DOWN(FAILURES, entry._failure[0][:300])
+                    may_wait = False
+        return None
+
+    def _restore_ahead(self, batch: Batch) -> None:
+        if (
+            self._quarantine is not None
+            and not (self._is_async or _backend.current.outboxes)
+            and self._lookout.is_due()
+        ):
+            with self._site() as site:
+                restored = self._lookout.restore(site, batch._lease.kind, [entry.name for entry in batch.items])
+            with self._lock:
+                self._counts += Counter(restored=restored)
 
     def _check(self, batch: Batch, loop: Loop) -> _Check:
         kind, table, purges = batch._lease.kind, outbox.current(), {one.name for one in batch.items if _is_purge(one)}
@@ -154,7 +242,7 @@ class Deleter:
             sent = self._call(connection, loop, lambda one: table.lock_sent(one, kind, keys))
             if not (remembers := self._call(connection, loop, table.remembers)) and self._quarantine is not None:
                 raise LeaseError(say.OUTBOX_TOO_OLD())
-            used = _used(sorted(sent), lambda keys: _finished(self._in_use(connection, keys), loop))
+            used = find_used(sorted(sent), lambda keys: _finished(self._in_use(connection, keys), loop))
             unused = sorted(set(sent).difference(used, purges if self._quarantine is None else ()))
             begun = unused and sorted(self._call(connection, loop, lambda one: table.begin_work(one, kind, unused)))
             if self._forget and (last := [key for key in begun if self._quarantine is None or key in purges]):
@@ -184,24 +272,28 @@ class Deleter:
         return fate
 
     def _act(self, entry: Entry, check: _Check, loop: Loop) -> Fate | None:
-        key, store = entry.name, self._store if self._quarantine is not None else None
-        if _is_purge(entry) and not store:
+        key, steps = entry.name, self._steps if self._quarantine is not None else None
+        if _is_purge(entry) and not steps:
             raise LeaseError(say.QUARANTINE_OFF())
         if key in check.used:
-            return steps.keep(store, key, check.used[key], _is_purge(entry)) if store else Fate("kept", check.used[key])
+            return steps.keep(key, check.used[key], _is_purge(entry)) if steps else Fate("kept", check.used[key])
         if key not in check.begun:
             return None
-        fate = steps.remove(store, key, _is_purge(entry)) if store else Fate("deleted")
-        if not store:
+        fate = steps.remove(key, _is_purge(entry)) if steps else Fate("deleted")
+        if not steps:
             with contextlib.suppress(FileNotFoundError):
                 _require_done(_finished(self._delete(key), loop), "delete")
-        if fate.name == "deleted" and self._after:
+        if fate.name == "deleted":
             try:
-                _require_done(_finished(self._after(key), loop), "after")
+                self._call_after(key, loop)
             except Exception as error:  # the file is gone all the same, which its fate must say
                 log.warning(say.AFTER_FAILED(key, repr(error)))
                 entry.fail(error, retry=not isinstance(error, self._permanent))
         return fate
+
+    def _call_after(self, key: str, loop: Loop) -> None:
+        if self._after:
+            _require_done(_finished(self._after(key), loop), "after")
 
     def _record(self, batch: Batch, fates: dict[Fate, list[str]], loop: Loop) -> None:
         """Locks: the outbox's rows, then the fates. One fate's keys are in order, but those of several are not."""
@@ -272,28 +364,3 @@ def _require_done(returned: object, name: str) -> None:
 
 def _is_purge(entry: Entry) -> bool:
     return entry.payload == PURGE
-
-
-def _used(keys: list[str], in_use: Callable[[list[str]], Any]) -> dict[str, str | None]:
-    """The keys to keep, with the reasons. A key is unused only if it was in a list for which `in_use` found nothing.
-
-    So no file is lost to an answer that is cut off, has another type, or is spelled as a lenient collation has it.
-    """
-    used: dict[str, str | None] = {}
-    questions = [keys]
-    while questions:
-        if not (asked := questions.pop()):
-            continue
-        answer = in_use(list(asked))
-        if not isinstance(answer, Iterable) or isinstance(answer, str):
-            raise TypeError(f"in_use must return the keys that are in use, not {type(answer).__name__}")
-        reasons = answer if isinstance(answer, Mapping) else {}
-        found = {str(sql.text_of(one[0] if isinstance(one, tuple) else one)) for one in answer}
-        rest = [key for key in asked if key not in found]
-        if found and (len(rest) < len(asked) or len(asked) == 1):
-            for key in set(asked).difference(rest) or asked:
-                used[key] = reason if isinstance(reason := reasons.get(key), str) else None
-            questions.append([key for key in rest if key not in used])
-        elif found:
-            questions += [asked[: len(asked) // 2], asked[len(asked) // 2 :]]
-    return used

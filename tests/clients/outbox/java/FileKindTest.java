@@ -10,6 +10,7 @@ import jakarta.persistence.Embeddable;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.Id;
+import jakarta.persistence.Lob;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,8 +23,10 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import leasehold.Deleter;
 import leasehold.FileColumns;
@@ -70,8 +73,44 @@ abstract class FileKindTest {
     static class Application {
         @Bean
         FileKind files(@Value("${bare:false}") boolean isBare) {
-            return new FileKind("files").store(Store.of(FOLDER)).quarantine(isBare ? null : Duration.ofDays(30))
-                    .key(FileKindTest::keyOf).containing("post.body").keep("defaults/*").after(DELETED::add);
+            return new FileKind("files").store(new Flaky()).quarantine(isBare ? null : Duration.ofDays(30))
+                    .key(FileKindTest::keyOf).containing("post.body").containing("post.draft").keep("defaults/*")
+                    .after(DELETED::add);
+        }
+    }
+
+    /** It is down, or slow, for the files whose keys are numbers. */
+    record Flaky(Store real) implements Store {
+        static final AtomicInteger FAILURES = new AtomicInteger();
+        static volatile boolean isDown;
+        static volatile int delayMs;
+
+        Flaky() {
+            this(Store.of(FOLDER));
+        }
+
+        @Override
+        public void delete(String key) throws Exception {
+            real.delete(key);
+        }
+
+        @Override
+        public boolean exists(String key) throws Exception {
+            return real.exists(key);
+        }
+
+        @Override
+        public void move(String source, String target) throws Exception {
+            if (source.matches("\\d+") && isDown) {
+                throw new IOException("failure " + FAILURES.incrementAndGet());
+            }
+            Thread.sleep(source.matches("\\d+") ? delayMs : 0);
+            real.move(source, target);
+        }
+
+        @Override
+        public void list(String folder, Consumer<Listed> each) throws Exception {
+            real.list(folder, each);
         }
     }
 
@@ -86,6 +125,7 @@ abstract class FileKindTest {
         @Id long id;
         @StoredFile String cover;
         String body;
+        @Lob String draft;
         @StoredFile @ElementCollection List<String> images = new ArrayList<>();
         @StoredFile @ElementCollection Set<String> files = new HashSet<>();
         @ElementCollection List<Page> pages = new ArrayList<>();
@@ -156,7 +196,7 @@ abstract class FileKindTest {
 
         static Set<String> stored() throws Exception {
             Set<String> keys = new TreeSet<>();
-            Store.of(FOLDER).list("", one -> keys.add(one.key()));
+            Store.of(FOLDER).list("", one -> keys.add(one.key().replaceAll("~/|/[0-9a-f]{32}$", "")));
             return keys;
         }
 
@@ -294,10 +334,68 @@ abstract class FileKindTest {
             assertEquals(List.of(), declared.stream().filter(line -> line.matches(".*(in text|body).*")).toList());
         }
 
+        @Test
+        void keepsWhatALobOrAnotherSpellingNames() throws Exception {
+            List.of("in draft é.png", "my photo.png", "docs/moved.png", "backup/a.sql").forEach(OnServer::put);
+            persist(1, put("used"), post -> post.draft = "<img src=\"/in%20draft%20&eacute;.png\">");
+            persist(2, CDN + "my%20photo.png", post -> { });
+            persist(3, "https://old.example/docs/moved.png", post -> { });
+            var columns = new FileColumns().holding("post.cover", FileKindTest::keyOf).containing("post.draft");
+            List<String> found = new ArrayList<>();
+            new Deleter(columns, Store.of(FOLDER)).report(client, "files", "", Duration.ZERO,
+                    one -> found.add(one.type() + " " + one.subject()), progress -> { }, count -> count != 1);
+            found.removeIf(line -> line.startsWith("total"));
+            assertEquals(Set.of("missing my%20photo.png", "mentioned my photo.png", "mentioned docs/moved.png",
+                    "orphan backup/a.sql", "folder backup/"), Set.copyOf(found));
+            assertEquals(0, count("true"));
+            kind.enqueue("in draft é.png");
+            endDelays();
+            assertTrue(stored().contains("in draft é.png"));
+            assertThrows(LeaseException.class,
+                    () -> report(new Deleter(columns.containing("post.id"), Store.of(FOLDER))));
+        }
+
+        @Test
+        void testsItsStoreAndErases() throws Exception {
+            var deleter = new Deleter(new FileColumns().holding("post.cover", FileColumns.urlKey(CDN)),
+                    Store.of(FOLDER)).quarantine(Duration.ofDays(1)).after(DELETED::add);
+            persist(1, CDN + "leak", post -> { });
+            assertTrue(deleter.testStore(client, "files").orElseThrow().endsWith("[wrong_store]"));
+            List.of("leak", ".quarantine/leak", ".quarantine/~/leak/" + "0".repeat(32)).forEach(OnServer::put);
+            assertTrue(deleter.testStore(client, "files").isEmpty());
+            assertEquals("failed", deleter.erase(client, "files", "Leak", "ann", "a test").type());
+            assertEquals("erased", deleter.erase(client, "files", "leak", "ann", "a test").type());
+            assertEquals(List.of(Set.of(), Set.of("leak")), List.of(stored(), DELETED));
+            String fates = TABLE.contains(".") ? "lease_outbox.fate" : "leasehold_fate";
+            assertEquals("erased by ann: a test",
+                    jdbc.queryForObject("SELECT reason FROM " + fates + " WHERE name = '~erased/leak'", String.class));
+        }
+
+        @Test
+        void waitsOutAnOutageAndRestoresAheadOfTheBacklog() throws Exception {
+            persist(1, put("wanted"), post -> { });
+            edit(1, post -> post.cover = null);
+            endDelays();
+            List<String> keys = IntStream.range(0, 3000).mapToObj(String::valueOf).toList();
+            keys.forEach(OnServer::put);
+            Flaky.isDown = true;
+            transactions.executeWithoutResult(status -> client.outbox("files").enqueueAll(keys, null, Duration.ZERO));
+            var soon = org.awaitility.Awaitility.await().atMost(Duration.ofMinutes(2));
+            soon.until(() -> Flaky.FAILURES.get() >= 80);
+            Flaky.delayMs = 50;
+            Flaky.isDown = false;
+            edit(1, post -> post.cover = CDN + "wanted");
+            soon.until(() -> Files.exists(FOLDER.resolve("wanted")));
+            assertTrue(keys.stream().filter(key -> Files.exists(FOLDER.resolve(key))).count() > 1000);
+            Flaky.delayMs = 0;
+            awaitOnlyPurges();
+        }
+
         Set<String> report(Deleter deleter) throws Exception {
             List<Finding> found = new ArrayList<>();
             deleter.report(client, "files", "", Duration.ZERO, found::add, progress -> { });
-            return found.stream().filter(one -> !one.type().equals("total")).map(one -> one.toString().split("\t"))
+            return found.stream().filter(one -> !one.type().matches("total|folder"))
+                    .map(one -> one.toString().split("\t"))
                     .map(cells -> cells[0] + " " + cells[1].replaceFirst(".*\\.(?=post\\.)", ""))
                     .collect(Collectors.toSet());
         }

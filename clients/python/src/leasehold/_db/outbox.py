@@ -40,6 +40,33 @@ _ENQUEUE_EACH_MYSQL = """INSERT INTO leasehold_outbox (kind, name, payload, due_
     ON DUPLICATE KEY UPDATE payload = IF(is_sent, payload, VALUES(payload)), due_at = IF(is_sent, due_at, VALUES(due_at)),
     next_payload = IF(is_sent, VALUES(payload), NULL), next_due_at = IF(is_sent, VALUES(due_at), NULL)"""
 _BEGIN_ONE_MYSQL = "UPDATE leasehold_outbox SET has_begun = true WHERE kind = %s AND name = UNHEX(%s) AND serial > 0"
+_NOT_BEGUN = {
+    sql.POSTGRESQL: "SELECT 1 FROM lease_outbox.item WHERE kind = %s AND name = %s AND NOT has_begun",
+    sql.MYSQL: "SELECT 1 FROM leasehold_outbox WHERE kind = %s AND name = UNHEX(%s) AND NOT has_begun",
+}
+# `reference` makes a purge a check that is due now, so it is among the last rows to become due, or has been sent.
+_WANTED_BACK = """SELECT i.name FROM (
+    (SELECT name, payload, has_begun FROM {rows} WHERE kind = %s AND {waits} AND due_at <= {now}
+      ORDER BY due_at DESC LIMIT 2000)
+    UNION ALL SELECT name, payload, has_begun FROM {rows} WHERE kind = %s AND {is_sent}) i
+    WHERE i.payload IS NULL AND NOT i.has_begun
+      AND (SELECT f.fate FROM {fates} f WHERE f.kind = %s AND f.name = i.name) = 'quarantined' LIMIT 1000"""
+_WANTED_BACK_IN = {
+    sql.POSTGRESQL: _WANTED_BACK.format(
+        rows="lease_outbox.item",
+        fates="lease_outbox.fate",
+        waits="serial IS NULL",
+        is_sent="serial IS NOT NULL",
+        now="now()",
+    ),
+    sql.MYSQL: _WANTED_BACK.format(
+        rows="leasehold_outbox FORCE INDEX (by_time)",
+        fates="leasehold_fate",
+        waits="is_sent = 0",
+        is_sent="is_sent = 1",
+        now="UTC_TIMESTAMP(6)",
+    ),
+}
 _HAS_ROW = {
     sql.POSTGRESQL: "SELECT 1 FROM lease_outbox.item WHERE kind = %s AND name = %s",
     sql.MYSQL: "SELECT 1 FROM leasehold_outbox WHERE kind = %s AND name = UNHEX(%s)",
@@ -53,6 +80,18 @@ def current() -> _backend.Outboxes:
 def is_installed(connection: sql.Connection) -> bool:
     with _dialect_of(connection) as dialect:
         return bool(sql.rows(connection, _IS_INSTALLED[dialect]))
+
+
+def have_begun(connection: sql.Connection, kind: str, keys: list[str]) -> bool:
+    with _dialect_of(connection) as dialect:
+        names = (key.encode().hex() if dialect == sql.MYSQL else key for key in keys)
+        return not any(sql.rows(connection, _NOT_BEGUN[dialect], [kind, name]) for name in names)
+
+
+def wanted_back(connection: sql.Connection, kind: str) -> list[str]:
+    """Quarantined files whose check is due. It reads a bounded number of rows, however many wait."""
+    with _dialect_of(connection) as dialect:
+        return [sql.text_of(key) for (key,) in sql.rows(connection, _WANTED_BACK_IN[dialect], [kind] * 3)]
 
 
 def is_held(error: Exception) -> bool:
@@ -162,8 +201,9 @@ class _Tables:
     def keys(self, connection: sql.Connection, kind: str) -> Iterator[str]:
         with _dialect_of(connection) as dialect:
             table = "leasehold_outbox" if dialect == sql.MYSQL else "lease_outbox.item"
-            for (key,) in stream(connection, f"SELECT name FROM {table} WHERE kind = %s", [kind]):
-                yield sql.text_of(key)
+            if is_installed(connection):  # a report comes before the set-up
+                rows = stream(connection, f"SELECT name FROM {table} WHERE kind = %s", [kind])
+                yield from (sql.text_of(key) for (key,) in rows)
 
     def has_row(self, connection: sql.Connection, kind: str, key: str) -> bool:
         with _dialect_of(connection) as dialect:

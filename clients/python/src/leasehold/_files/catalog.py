@@ -7,7 +7,9 @@ from .._db import sql
 POSTGRESQL = """
     SELECT n.nspname || '.' || c.relname || '.' || a.attname,
            quote_ident(n.nspname) || '.' || quote_ident(c.relname),
-           quote_ident(a.attname) || CASE WHEN t.typcategory = 'S' THEN '' ELSE '::text' END,
+           CASE WHEN t.typcategory = 'S' THEN q.name
+                WHEN t.typname = 'bytea' THEN 'convert_from(' || q.name || ', ''UTF8'')'
+                ELSE q.name || '::text' END,
            CASE WHEN NOT (has_schema_privilege(n.oid, 'USAGE') AND has_column_privilege(c.oid, a.attnum, 'SELECT'))
                 THEN 'this login may not read it: grant it SELECT'
                 WHEN row_security_active(c.oid) AND (
@@ -18,11 +20,19 @@ POSTGRESQL = """
                       WHERE CASE r WHEN 0 THEN true ELSE pg_has_role(r, 'USAGE') END)) IS NOT TRUE
                 THEN 'row-level security hides rows from this login: give it BYPASSRLS, or a policy USING (true)'
            END,
-           CASE WHEN pg_table_is_visible(c.oid) THEN 'own' END
+           CASE WHEN pg_table_is_visible(c.oid) THEN 'own' END,
+           CASE WHEN q.is_object OR t.typcategory = 'A' OR t.typname ~ '^(jsonb?|xml|hstore)$' THEN 'compound'
+                WHEN t.typcategory IN ('B', 'D', 'N', 'T') THEN 'scalar' END,
+           CASE WHEN q.is_object OR t.typcategory = 'S' THEN replace(
+             'CASE WHEN octet_length(@) <= 10 AND @ COLLATE "C" ~ ''^[0-9]+$'' THEN concat_ws('' '', @, ('
+             || 'SELECT convert_from(lo_get(l_o.oid), ''UTF8'') FROM pg_largeobject_metadata l_o'
+             || ' WHERE l_o.oid = least(@::bigint, 4294967295)::oid)) ELSE @ END', '@', q.name || '::text') END
       FROM (SELECT ?::name AS s, ?::name AS t, ?::name AS c) asked, pg_class c
       JOIN pg_namespace n ON n.oid = c.relnamespace
       JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
       JOIN pg_type t ON t.oid = a.atttypid
+      JOIN LATERAL (SELECT quote_ident(a.attname), 'oid'::regtype IN (t.oid, t.typbasetype)) q (name, is_object)
+        ON true
      WHERE c.relpersistence <> 't' AND (
              c.relname IN (asked.t, lower(asked.t)::name) AND a.attname IN (asked.c, lower(asked.c)::name)
              AND (asked.s IS NULL OR n.nspname IN (asked.s, lower(asked.s)::name))
@@ -30,7 +40,7 @@ POSTGRESQL = """
                   OR c.relkind IN ('v', 'm', 'f') AND (asked.s IS NOT NULL OR pg_table_is_visible(c.oid)))
           OR asked.t IS NULL AND c.relkind IN ('r', 'p') AND NOT c.relispartition
              AND n.nspname !~ '^(pg_|information_schema$|lease$|lease_(outbox|gate|guard)$)'
-             AND (t.typcategory = 'S' OR t.typname ~ '^(_text|_varchar|_?jsonb?|xml|hstore)$'))
+             AND (t.typcategory = 'S' OR q.is_object OR t.typname ~ '^(_text|_varchar|_?jsonb?|xml|hstore)$'))
      ORDER BY 1"""
 MYSQL_SELECT = """
     SELECT CONCAT_WS('.', table_schema, table_name, column_name),
@@ -38,7 +48,11 @@ MYSQL_SELECT = """
            CONCAT('`', REPLACE(column_name, '`', '``'), '`'),
            CASE WHEN table_schema <> DATABASE() AND FIND_IN_SET('select', privileges) = 0
                 THEN 'this login may not read it: grant it SELECT' END,
-           CASE WHEN table_schema = DATABASE() THEN 'own' END
+           CASE WHEN table_schema = DATABASE() THEN 'own' END,
+           CASE WHEN data_type = 'json' OR data_type = 'longtext' AND collation_name = 'utf8mb4_bin' THEN 'compound'
+                WHEN data_type REGEXP 'binary|blob' THEN 'bytes'
+                WHEN data_type NOT REGEXP 'char|text|enum|set|uuid' THEN 'scalar' END,
+           NULL
       FROM information_schema.columns
      WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
        AND table_schema NOT IN ('lease_gate', 'lease_guard')"""
@@ -65,6 +79,15 @@ class Place(NamedTuple):
     """Why some of its rows cannot be seen, with the remedy."""
     is_own: bool
     """False if it only has the name of a table, in a schema that the application's own statement would not read."""
+    sort: str | None = None
+    """A `compound` value, such as an array, JSON or a large object, is never a key itself. `bytes` may be no text,
+    and a `scalar` is none."""
+    with_object: str | None = None
+    """SQL that adds to a number the text of its large object, which is how Hibernate stores a @Lob."""
+
+    @property
+    def text(self) -> str:
+        return self.with_object or self.value
 
 
 def places_of(connection: sql.Connection, schema: str | None, table: str, column: str) -> list[Place]:
@@ -88,5 +111,5 @@ def text_places(connection: sql.Connection) -> list[Place]:
 
 def _ask(connection: sql.Connection, query: str, *parameters: str | None) -> list[Place]:
     query = query.replace(" ?", " %s").replace("(?", "(%s")
-    rows = (map(sql.text_of, row) for row in sql.rows(connection, query, parameters))
-    return [Place(label, table, value, obstacle, bool(own)) for label, table, value, obstacle, own in rows]
+    places = (Place._make(map(sql.text_of, row)) for row in sql.rows(connection, query, parameters))
+    return [place._replace(is_own=bool(place.is_own)) for place in places]

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator
 from fnmatch import fnmatchcase
-from typing import Literal, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from .. import _say as say
 from .._db import sql
@@ -15,14 +15,16 @@ from .scope import Scope
 
 _NAMES_PER_QUERY = 1000  # for more, one pass over the column is cheaper than many that may lack an index
 _PATTERNS_PER_QUERY = 10  # the server reads each text once for each; for more, we search it faster ourselves
+_SAMPLE, _NOT_UTF8 = 20, "22021"
 _NOT_IN_CHARSET = (1267, 1270, 1271, 3988)  # MySQL's errors for a name that an older column could not even hold
 
 
 class Use(NamedTuple):
     """What the report learns from a column."""
 
-    sort: Literal["key", "possible key", "text", "unchecked"]
-    """The store should have each key. A possible key keeps a file if there is one, and so does a name in a text."""
+    sort: Literal["key", "possible key", "foreign", "text", "unchecked"]
+    """The store should have each key. A possible key keeps a file if there is one, and so does a name in a text.
+    The key function has left a foreign value to another store."""
     value: str
     place: Place
 
@@ -31,7 +33,8 @@ class Column:
     """A column that holds keys, named `table.column` in every schema, or `schema.table.column` in one.
 
     With `contains`, keys may occur anywhere in its text, as in JSON, HTML or a URL. `key` turns a value such as a URL
-    into its key, or into None for a file of another store. Neither can use an index.
+    into its key, or into None for a file of another store. Neither can use an index. An array, JSON or a large
+    object of PostgreSQL is always searched as a text.
     """
 
     def __init__(self, name: str, *, contains: bool = False, key: Callable[[str], str | None] | None = None) -> None:
@@ -46,37 +49,59 @@ class Column:
     def _places(self, connection: sql.Connection) -> list[Place]:
         return catalog.places_of(connection, self._schema, self._table, self._column)
 
+    def _select(self, connection: sql.Connection, scope: Scope) -> list[Place]:
+        places = self._places(connection)
+        if self._contains:
+            obstacles = {"scalar": say.COLUMN_NOT_TEXTUAL()}
+            places = [place._replace(obstacle=place.obstacle or obstacles.get(place.sort or "")) for place in places]
+        return scope.select(self._name, places)
+
+    def _is_text(self, place: Place) -> bool:
+        return self._contains or place.sort == "compound"
+
+    def _is_key(self, place: Place) -> bool:
+        """A key function gets a compound value whole."""
+        return bool(self._key) or not self._is_text(place)
+
     def _find(self, connection: sql.Connection, keys: list[str], scope: Scope) -> dict[str, str]:
         """Each of the keys that it has, with the first place. A lenient collation adds other spellings."""
         found: dict[str, str] = {}
-        is_few, asked = len(keys) <= _NAMES_PER_QUERY, set(keys)
-        mentions = Mentions(keys) if self._contains else None
-        # LIKE cannot narrow the rows for a key function, because that may add to a value or decode it in any way.
-        patterns = sorted(set(map(like_pattern, keys))) if mentions and len(keys) <= _PATTERNS_PER_QUERY else []
-        for place in scope.select(self._name, self._places(connection)) if keys else ():
-            if place.obstacle:
-                continue
-            if is_few and not (mentions or self._key):
-                found = dict.fromkeys(_matches(connection, place, keys), place.label) | found
-                continue
-            for value in values(connection, place, patterns):
-                for key in mentions.find(value) if mentions else asked.intersection((value, self._key_in(value))):
-                    found.setdefault(key, place.label)
+        for place in self._select(connection, scope) if keys else ():
+            if not place.obstacle:
+                found = dict.fromkeys(self._find_in(connection, place, keys), place.label) | found
         return found
 
+    def _find_in(self, connection: sql.Connection, place: Place, keys: list[str]) -> Iterator[str]:
+        if self._is_text(place):
+            is_few = len(keys) <= _PATTERNS_PER_QUERY and place.sort != "bytes"
+            mentions, patterns = Mentions(keys), sorted(set(map(like_pattern, keys))) if is_few else []
+            yield from (key for text in _texts(connection, place, patterns) for key in mentions.find(text))
+        if self._is_key(place) and not self._key and len(keys) <= _NAMES_PER_QUERY:
+            yield from _matches(connection, place, keys)
+        elif self._is_key(place):  # LIKE cannot narrow the rows, because a key function may decode a value in any way
+            asked = set(keys)
+            for value in _values(connection, place, place.value):
+                yield from asked.intersection((value, self._key_in(value)))
+
     def _uses(self, connection: sql.Connection, scope: Scope) -> Iterator[Use]:
-        for place in scope.select(self._name, self._places(connection)):
+        for place in self._select(connection, scope):
             if place.obstacle:
                 yield Use("unchecked", place.obstacle, place)
                 continue
-            for value in values(connection, place, []):
-                if self._contains:
-                    yield Use("text", value, place)
-                    continue
-                if key := self._key_in(value):
-                    yield Use("key", key, place)
+            if self._is_text(place):
+                yield from (Use("text", text, place) for text in _texts(connection, place, []))
+            for value in _values(connection, place, place.value) if self._is_key(place) else ():
+                yield Use("key", key, place) if (key := self._key_in(value)) else Use("foreign", value, place)
                 if key != value:
                     yield Use("possible key", value, place)
+
+    def _sample(self, connection: sql.Connection, scope: Scope) -> Iterator[str]:
+        """Some keys from both ends, because the oldest rows' files may be lost."""
+        for place in self._select(connection, scope):
+            if not (place.obstacle or self._is_text(place)):
+                for order in "", " ORDER BY 1", " ORDER BY 1 DESC":
+                    values = list(_values(connection, place, place.value, f"{order} LIMIT {_SAMPLE}"))
+                    yield from filter(None, map(self._key_in, values))
 
     def _key_in(self, value: str) -> str | None:
         try:
@@ -118,15 +143,43 @@ class Columns:
     def _labels(self, connection: sql.Connection) -> set[str]:
         return {place.label for column in self._columns for place in column._places(connection)}
 
+    def _has_texts(self, connection: sql.Connection) -> bool:
+        return any(column._is_text(place) for column in self._columns for place in column._places(connection))
 
-def values(connection: sql.Connection, place: Place, patterns: list[str]) -> Iterator[str]:
+    def _sample(self, connection: sql.Connection, _prefix: str) -> Iterator[str]:
+        """Keys with this prefix that the store should have."""
+        return (key for column in self._columns for key in column._sample(connection, self._scope))
+
+    def _upload_folders(self) -> set[str]:
+        """As far as the code tells."""
+        return set()
+
+    def _static_files(self) -> Callable[[str], bool]:
+        """Whether a key belongs to the application's code, so that the report leaves it out."""
+        return lambda _: False
+
+
+def _values(connection: sql.Connection, place: Place, value: str, end: str = "") -> Iterator[str]:
+    query = f"SELECT {value} FROM {place.table} WHERE {place.value} IS NOT NULL{end}"
+    return _decoded(place, stream(connection, query, []))
+
+
+def _texts(connection: sql.Connection, place: Place, patterns: list[str]) -> Iterator[str]:
     """Those that match one of the LIKE patterns, or all."""
-    query = f"SELECT {place.value} FROM {place.table} WHERE "
-    if patterns:
-        query = query.replace("%", "%%") + " OR ".join([f"{place.value.replace('%', '%%')} LIKE %s"] * len(patterns))
-    else:
-        query += f"{place.value} IS NOT NULL"
-    return (str(sql.text_of(value)) for (value,) in stream(connection, query, patterns) if value)
+    if not patterns:
+        return _values(connection, place, place.text)
+    text, table = place.text.replace("%", "%%"), place.table.replace("%", "%%")
+    query = f"SELECT {text} FROM {table} WHERE " + " OR ".join([f"{text} LIKE %s"] * len(patterns))
+    return _decoded(place, stream(connection, query, patterns))
+
+
+def _decoded(place: Place, rows: Iterable[Any]) -> Iterator[str]:
+    try:
+        yield from (str(sql.text_of(value)) for (value,) in rows if value)
+    except Exception as error:
+        if not isinstance(error, UnicodeDecodeError) and sql.sqlstate(error) != _NOT_UTF8:
+            raise
+        raise LeaseError(say.COLUMN_UNCHECKED(place.label, say.COLUMN_NOT_TEXT())) from error
 
 
 def _matches(connection: sql.Connection, place: Place, keys: list[str]) -> list[str]:

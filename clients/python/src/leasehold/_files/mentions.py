@@ -1,21 +1,22 @@
 """Finds names within JSON, HTML and URLs. The rules are in tests/clients/rules/mentions.txt."""
 
+import contextlib
 import html
 import re
 import unicodedata
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
-from urllib.parse import unquote
 
 _WORD = re.compile(r"[^\W_]+")
 _UP_TO_LAST_WORD = re.compile(r".*[^\W_]", re.DOTALL)
 _JSON_ESCAPE = re.compile(r"\\+(?:u([0-9a-fA-F]{4})|([/\"])|[nrt])")  # JSON within JSON has more backslashes
+_URL_ESCAPES = re.compile("(?:%[0-9a-fA-F]{2})+")
 _SIEVE_BITS, _SIEVE_WORDS = 1 << 27, 1 << 12  # with 16 MB and 10^7 names, one word in seven passes by chance
 
 
 def like_pattern(name: str) -> str:
     """Matches every text that mentions the name, because no encoding changes these characters."""
-    return "%".join(["", *re.findall(r"[A-Za-z0-9.-]+", unicodedata.normalize("NFC", name)), ""])
+    return "%".join(["", *re.findall(r"[A-Za-z0-9]+", unicodedata.normalize("NFC", name)), ""])
 
 
 def stem_of(name: str) -> str:
@@ -72,7 +73,7 @@ class Sieve:
 
 def _stems_in(value: str, lengths_of: Callable[[str], set[int] | None], wordless: set[str]) -> Iterator[str]:
     """Each part of the text that could be a stem, by its last word and its length."""
-    for text in map(_plain, _readings(value)):
+    for text in map(_plain, readings(value)):
         yield from (stem for stem in wordless if stem in text)
         for word in _WORD.finditer(text):
             for length in lengths_of(word[0]) or ():
@@ -85,10 +86,10 @@ def _plain(text: str) -> str:
     return unicodedata.normalize("NFC", text).replace("+", " ")
 
 
-def _readings(text: str) -> Iterator[str]:
-    """A URL can be a parameter of another."""
+def readings(text: str) -> Iterator[str]:
+    """HTML can be escaped twice or have JSON in an attribute, and a URL can be a parameter of another."""
     yield text
-    for sign, decode in ("\\", _from_json), ("&", html.unescape), ("%", unquote), ("%", unquote):
+    for sign, decode in _ENCODINGS:
         if sign in text and (decoded := decode(text)) != text:
             yield (text := decoded)
 
@@ -96,3 +97,18 @@ def _readings(text: str) -> Iterator[str]:
 def _from_json(text: str) -> str:
     units = _JSON_ESCAPE.sub(lambda found: chr(int(found[1], 16)) if found[1] else found[2] or " ", text)
     return units.encode("utf-16", "surrogatepass").decode("utf-16", "replace")
+
+
+def from_url(text: str) -> str:
+    """Older Korean sites encode their URLs in EUC-KR. Escapes that are neither that nor UTF-8 stay."""
+
+    def decode(escapes: re.Match[str]) -> str:
+        for encoding in "utf-8", "euc-kr":
+            with contextlib.suppress(UnicodeDecodeError):
+                return bytes.fromhex(escapes[0].replace("%", "")).decode(encoding)
+        return escapes[0]
+
+    return _URL_ESCAPES.sub(decode, text)
+
+
+_ENCODINGS = ("\\", _from_json), *[("&", html.unescape)] * 2, ("\\", _from_json), *[("%", from_url)] * 2

@@ -1,49 +1,29 @@
 """Compares the store, the columns and the outbox. Each is read once into temporary files, so memory stays flat."""
 
 import contextlib
+import itertools
 import json
 import tempfile
 import time
-import unicodedata
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import AbstractContextManager
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, TypeVar
 
 from .. import _say as say
-from .._db import outbox, sql
+from .._db import outbox
 from .._errors import LeaseError
-from .._outbox import Outbox, is_key
-from .columns import Columns
+from .._outbox import Outbox
+from .columns import Columns, Use
 from .finding import Finding
 from .mentions import Sieve, stem_of
+from .orphans import Orphans
 from .search import Search
-from .store import Store
+from .site import PAGE, Site
 
 T = TypeVar("T")
-PAGE = 100_000
-"""The most keys that are in memory for the search, or for a restore's pass over the columns."""
-_PARTS, _USED_SAMPLE, _PROGRESS_EVERY, _KEYS_PER_CHECK = 128, 10_000, 50_000, 1000
+_PARTS, _USED_SAMPLE, _PROGRESS_EVERY, _KEYS_PER_CHECK, _MANY = 128, 10_000, 50_000, 1000, 10
 _OBJECT, _COPY, _QUEUED, _ROW, _USE, _MENTION = range(6)
 Facts = dict[int, Any]
-
-
-class Site(NamedTuple):
-    """A Deleter's parts."""
-
-    store: Store
-    begin: Callable[[], AbstractContextManager[sql.Connection]]
-    find_used: Callable[[list[str]], dict[str, str | None]]
-    """Each key that the worker would keep, with the reason."""
-    columns: Columns | None
-    has_quarantine: bool
-
-
-def listing(store: Store, folder: str) -> Iterator[tuple[str, int, float]]:
-    try:
-        yield from ((key, size, changed.timestamp()) for key, size, changed in store.objects(folder))
-    except Exception as error:
-        raise LeaseError(say.STORE_UNLISTED(repr(error))) from error
 
 
 class Report:
@@ -52,39 +32,52 @@ class Report:
         self._counts, self._bytes = Counter[str](), Counter[str]()
         self._used_names: set[str] = set()
         self._unused_names: set[str] = set()
-        self._unlisted: set[str] = set()
         self._unchecked: dict[str, str] = {}
+        self._unreadable: list[Finding] = []
         self._counts_elsewhere, self._bytes_elsewhere = Counter[str](), Counter[str]()
         self._columns = site.columns or Columns()
-        self._sieve = Sieve() if any(column._contains for column in self._columns._columns) else None
+        with site.begin() as connection:
+            self._sieve = Sieve() if self._columns._has_texts(connection) else None
 
-    def run(self, queue: str | None) -> Iterator[Finding]:
+    def run(self, queue: str | None, confirm: Callable[[int], bool]) -> Iterator[Finding]:
         with contextlib.ExitStack() as files:
-            self._strays, *self._parts = (files.enter_context(tempfile.TemporaryFile("w+")) for _ in range(_PARTS + 1))
+            self._parts = [files.enter_context(tempfile.TemporaryFile("w+")) for _ in range(_PARTS)]
+            self._orphans = Orphans(self._site, self._columns._upload_folders(), files)
             self._read_store()
             self._read_database()
-            for finding in self._compare():
+            for finding in itertools.chain(self._compare(), self._orphans.judge()):
                 self._counts[finding.type] += 1
                 self._bytes[finding.type] += finding.size or 0
                 yield finding
-            yield from (Finding("unchecked", label, None, obstacle) for label, obstacle in self._unchecked.items())
-            for label, count in sorted(self._counts_elsewhere.items()):
-                detail = say.KEPT_ELSEWHERE(count)
-                yield Finding("elsewhere", label, self._bytes_elsewhere[label], detail)
+            yield from self._remarks()
             search = Search(self._used_names, self._unused_names, self._site.begin)
             yield from search.run(self._columns, self._progress)
+            yield from self._orphans.by_folder(queue or "", search.found)
             for name in "used", "queued", "quarantined", "orphan", "missing":
                 yield Finding("total", name, self._bytes[name], str(self._counts[name]))
             if queue is not None:
                 self._refuse_in_doubt(search)
-                yield from self._queue(queue, search.found)
+                yield from self._orphans.queue(self._outbox, queue, search.found, self._delay, confirm)
+
+    def _remarks(self) -> Iterator[Finding]:
+        yield from self._unreadable
+        yield from (Finding("unchecked", label, None, obstacle) for label, obstacle in self._unchecked.items())
+        for label, count in sorted(self._counts_elsewhere.items()):
+            yield Finding("elsewhere", label, self._bytes_elsewhere[label], say.KEPT_ELSEWHERE(count))
+        missing, unnamed = self._counts["missing"], self._counts["orphan"] + self._counts["mentioned"]
+        if min(missing, unnamed) >= min(_MANY, max(2, self._counts["used"])) and missing * 100 >= self._counts["used"]:
+            yield Finding("doubt", "keys", None, say.KEYS_DIFFER(missing, unnamed))
 
     def _read_store(self) -> None:
-        store, old, is_empty = self._site.store, time.time() - self._delay, True
-        for key, size, changed in self._counted(listing(store, ""), "objects"):
-            if original := store._original(key):
+        old, is_empty, is_static = time.time() - self._delay, True, self._columns._static_files()
+
+        def skip(folder: str, error: Exception) -> None:
+            self._unreadable.append(Finding("unreadable", folder, None, say.FOLDER_UNREADABLE(error)))
+
+        for key, original, size, changed in self._counted(self._site.listing("", skip), "objects"):
+            if original:
                 self._note(original, _COPY, size)
-            else:
+            elif not is_static(key):
                 self._note(key, _OBJECT, [size, changed <= old])
             is_empty = False
         if is_empty:
@@ -95,14 +88,22 @@ class Report:
         with self._site.begin() as connection:
             for key in self._counted(outbox.current().keys(connection, self._outbox.kind), "queued keys"):
                 self._note(key, _QUEUED, True)
-            for sort, value, place in self._counted(self._columns._uses(connection), "rows"):
-                if sort == "unchecked":
-                    self._unchecked[place.label] = value
-                elif sort != "text":
-                    self._note(value, _ROW if sort == "key" else _USE, [place.is_own, place.label])
-                elif self._sieve:
-                    for stem in self._sieve.find(value):
-                        self._write(stem, [stem, _MENTION, [place.is_own, place.label]])
+            for use in self._counted(self._columns._uses(connection), "rows"):
+                self._note_use(use)
+
+    def _note_use(self, use: Use) -> None:
+        sort, value, place = use
+        if sort == "unchecked":
+            self._unchecked[place.label] = value
+        elif sort == "text":
+            for stem in self._sieve.find(value) if self._sieve else ():
+                self._write(stem, [stem, _MENTION, [place.is_own, place.label]])
+        elif sort == "foreign":
+            self._orphans.add_value(value, place.label, True)
+        else:
+            self._note(value, _ROW if sort == "key" else _USE, [place.is_own, place.label])
+            if sort == "possible key":
+                self._orphans.add_value(self._site.store._name_of(value), place.label, False)
 
     def _note(self, key: str, fact: int, value: object) -> None:
         """A key's facts go to the same part as the mentions of its name."""
@@ -167,8 +168,9 @@ class Report:
         if is_used and _OBJECT in facts:
             self._counts["used"] += 1
             self._bytes["used"] += size
-        if _QUEUED not in facts and (_COPY in facts or (is_old and not is_used)):
-            print(json.dumps(key), file=self._strays)
+            self._orphans.add_used(key)
+        if _COPY in facts and _QUEUED not in facts:
+            self._orphans.add_copy(key, facts[_COPY])
         use = f"in use by {reason}" if reason else "in use"
         if _COPY in facts:
             wait = "waits for its purge" if _QUEUED in facts else "no purge is queued"
@@ -177,10 +179,9 @@ class Report:
             end = "quarantined" if self._site.has_quarantine else "deleted"
             yield Finding("queued", key, size, f"would be kept: {use}" if is_used else f"would be {end}")
         elif not is_used:
-            yield Finding("orphan", key, size, "older than the delay" if is_old else "newer than the delay")
+            self._orphans.add(key, size, is_old)
         if _ROW in facts and not facts.keys() & {_OBJECT, _COPY}:
-            if len(self._unlisted) < PAGE:
-                self._unlisted.add(_base_of(self._site.store._name_of(key)))
+            self._orphans.add_value(self._site.store._name_of(key), facts[_ROW][1], True)
             if self._is_missing(key):
                 yield Finding("missing", key, None, use)
 
@@ -197,40 +198,8 @@ class Report:
             if not is_read or len(self._unused_names) == PAGE:
                 raise LeaseError(say.ORPHANS_NAMED(label))
         used, missing = self._counts["used"], self._counts["missing"]
-        if used == 0 or missing > used or len(self._unlisted) == PAGE:
+        if used == 0 or missing > used:
             raise LeaseError(say.STORE_DIFFERS(used, missing))
-
-    def _queue(self, prefix: str, mentioned: set[str]) -> Iterator[Finding]:
-        self._strays.seek(0)
-        count, keys = 0, []
-        for key in map(json.loads, self._strays):
-            if not (name := self._site.store._name_of(key)).startswith(prefix):
-                continue
-            if doubt := self._doubt_about(key, name, mentioned):
-                yield Finding("skipped", key, None, doubt)
-                continue
-            keys.append(key)
-            if len(keys) == outbox.KEYS_PER_CALL:
-                count += self._enqueue(keys)
-        yield Finding("total", "newly queued", None, str(count + self._enqueue(keys)))
-
-    def _doubt_about(self, key: str, name: str, mentioned: set[str]) -> str | None:
-        if name in mentioned:
-            return "an undeclared column names it"
-        if _base_of(name) in self._unlisted:
-            return "a row may name it in another spelling"
-        return None if is_key(key) else "the outbox cannot hold its key"
-
-    def _enqueue(self, keys: list[str]) -> int:
-        with self._site.begin() as connection:
-            self._outbox.enqueue_all(connection, keys, delay=self._delay)
-        count = len(keys)
-        keys.clear()
-        return count
-
-
-def _base_of(name: str) -> str:
-    return unicodedata.normalize("NFC", name.rpartition("/")[2]).lower()
 
 
 def _add_use(facts: Facts, use: list[Any]) -> None:

@@ -1,42 +1,83 @@
 """Brings files back from the quarantine. It goes by the store, so it also works after a restore of the database."""
 
 import itertools
+import time
 from collections.abc import Iterator
 
 from .. import _say as say
 from .._db import outbox
 from .._errors import TooLate
+from .._link.kafka import log
 from .._outbox import Outbox
 from .finding import Finding
-from .report import PAGE, Site, listing
+from .site import PAGE, Site
 from .store import QUARANTINE
+
+_LOOK_S, _IDLE_S = 2, 10
 
 
 def restore(site: Site, kind: str, named: list[str]) -> Iterator[Finding]:
-    deletions = Outbox(kind)
     for key in named:
-        yield _restore_one(site, deletions, key, "an operator named it")
-    keys = filter(None, (site.store._original(copy) for copy, _, _ in listing(site.store, QUARANTINE)))
+        yield _restore_one(site, kind, key, "an operator named it")
+    unread: list[Finding] = []
+
+    def skip(folder: str, error: Exception) -> None:
+        unread.append(Finding("failed", folder, None, say.FOLDER_UNREADABLE(error)))
+
+    keys = filter(None, (original for _, original, _, _ in site.listing(QUARANTINE, skip)))
     while page := list(itertools.islice(keys, PAGE)):
-        for key, reason in sorted(site.find_used(page).items()):
-            if not site.store.exists(key):
-                yield _restore_one(site, deletions, key, reason)
+        yield from _restore_used(site, kind, page)
+    yield from unread
 
 
-def _restore_one(site: Site, deletions: Outbox, key: str, reason: str | None) -> Finding:
+def _restore_used(site: Site, kind: str, keys: list[str]) -> Iterator[Finding]:
+    for key, reason in sorted(site.find_used(keys).items()):
+        if not site.store.exists(key):
+            yield _restore_one(site, kind, key, reason)
+
+
+def _restore_one(site: Site, kind: str, key: str, reason: str | None) -> Finding:
     """The key's lock keeps a purge away meanwhile."""
-    store, copy = site.store, site.store._quarantined(key)
     try:
         with site.begin() as connection:
-            if not store.exists(copy):
+            if not (copies := site.quarantine.copies_of(key)):
                 return Finding("failed", key, None, "it is not in the quarantine")
-            if store.exists(key):
+            if site.store.exists(key):
                 return Finding("failed", key, None, say.KEY_TAKEN())
-            deletions.reference(connection, key)
-            outbox.current().remember(connection, deletions.kind, [key], "restored", reason)
-            store.move(copy, key)
+            Outbox(kind).reference(connection, key)
+            outbox.current().remember(connection, kind, [key], "restored", reason)
+            site.quarantine.bring_back(key, copies)
     except TooLate:
         return Finding("failed", key, None, say.RESTORE_BUSY())
     except Exception as error:
         return Finding("failed", key, None, repr(error))
     return Finding("restored", key, None, reason or "in use")
+
+
+class Lookout:
+    """Lets a busy worker restore the files that are wanted back, which would otherwise wait for all the deletions that
+    were due before them. An idle worker gets their items at once."""
+
+    def __init__(self) -> None:
+        self._asked_at = self._due_at = time.monotonic() - _IDLE_S
+
+    def is_due(self) -> bool:
+        was_idle, self._asked_at = (now := time.monotonic()) - self._asked_at >= _IDLE_S, now
+        is_due = now >= self._due_at
+        if was_idle or is_due:
+            self._due_at = now + _LOOK_S
+        return is_due and not was_idle
+
+    def restore(self, site: Site, kind: str, own_keys: list[str]) -> int:
+        """Returns how many are back. The looks take at most a twentieth of one thread's time."""
+        began, count = time.monotonic(), 0
+        try:
+            with site.begin() as connection:
+                wanted = set(outbox.wanted_back(connection, kind)).difference(own_keys)
+            for finding in _restore_used(site, kind, sorted(wanted)):
+                log.info("%s/%s ahead of its turn: %s: %s", kind, finding.subject, finding.type, finding.detail)
+                count += finding.type == "restored"
+        except Exception as error:
+            log.warning("%s: files that are wanted back wait for their turn: %r", kind, error)
+        self._due_at = (now := time.monotonic()) + max(_LOOK_S, 20 * (now - began))
+        return count

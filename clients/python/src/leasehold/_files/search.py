@@ -42,7 +42,7 @@ class Search:
         """Each column has its own transaction, so that no migration waits for the whole search."""
         names: set[str] = set()
         rows, contains, obstacle, end = 0, False, place.obstacle, time.monotonic() + COLUMN_S
-        query = f"SELECT {place.value} FROM {place.table} LIMIT {ROWS_MAX + 1}"
+        query = f"SELECT {place.text} FROM {place.table} LIMIT {ROWS_MAX + 1}"
         try:
             with self._begin() as connection, contextlib.closing(stream(connection, query)) as values:
                 for (value,) in values:

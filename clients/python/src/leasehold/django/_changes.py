@@ -78,7 +78,7 @@ def changing(alias: str, is_fixture: bool = False) -> Iterator[Changes]:
 
 def _keys(field: Any, names: set[Any]) -> set[str]:
     """A default or a declared placeholder is never deleted, so it needs neither a row nor a lock."""
-    prefix, is_kept = _files.prefix_of(field.storage), _files.matcher("LEASEHOLD_FILES_KEEP")
+    prefix, is_kept = _files.prefix_of(_files.storage_in(field)), _files.matcher("LEASEHOLD_FILES_KEEP")
     names = {name for name in names if name and isinstance(name, str)} - _files.defaults_of(field)
     keys = {_files.key_of(prefix, name) for name in names if not is_kept(name)}
     for key in (too_long := {key for key in keys if len(key.encode()) > NAME_BYTES}):

@@ -1,5 +1,6 @@
 """The system checks."""
 
+import dis
 import inspect
 import sys
 from collections.abc import Callable, Iterator, Mapping
@@ -52,7 +53,7 @@ def _is_silenced(finding: _Finding) -> bool:
 
 def _of_the_project() -> Iterator[_Finding]:
     for field in _files.all_fields():
-        if _files.is_watched(field.storage) and _is_users(field.model) and not _is_indexed(field):
+        if _files.is_watched(_files.storage_in(field)) and _is_users(field.model) and not _is_indexed(field):
             hint = "Add db_index=True, or give the kind bundles, which share one read among their files."
             yield _Finding("W001", field, say.COLUMN_NOT_INDEXED(), hint)
     for alias in _files.databases():
@@ -78,10 +79,21 @@ def _of_a_field(field: Any) -> Iterator[_Finding]:
             yield _Finding(
                 "W006", field, text, "Remove it, or list the field's folder in LEASEHOLD_FILES_ROUTE.", level
             )
+    if _picks_its_storage(field):
+        hint = "Name them: register(Model, storages=[...])."
+        yield _Finding("I002", field, say.STORAGE_BY_ROW(), hint, checks.INFO)
     deleting = {one for one in field.attr_class.__mro__ if "delete" in vars(one)}  # Django's may come first
     if deleting - {FieldFile, ImageFieldFile} and not file_deleted.has_listeners():
         hint = "Delete them in a receiver of leasehold.django.file_deleted."
         yield _Finding("W007", field, say.THUMBNAILS_STAY(), hint)
+
+
+def _picks_its_storage(field: Any) -> bool:
+    """Whether its files' class seems to choose among storages that we do not know."""
+    own = [vars(one) for one in field.attr_class.__mro__ if not one.__module__.startswith("django.")]
+    codes = (code for one in own if (code := getattr(one.get("__init__"), "__code__", None)))
+    is_set = any(one.opname == "STORE_ATTR" and one.argval == "storage" for code in codes for one in dis.Bytecode(code))
+    return (is_set or any("storage" in one for one in own)) and not isinstance(_files.storage_in(field), _files.Several)
 
 
 def _judge(setting: str, find_name: Callable[[], object]) -> int:

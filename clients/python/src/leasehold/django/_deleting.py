@@ -4,7 +4,7 @@ import contextlib
 import itertools
 import os
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from django.conf import settings
@@ -17,8 +17,8 @@ from django.dispatch import Signal
 from .._deleter import Deleter
 from .._files.columns import Column, Columns, Use
 from .._files.scope import Scope
-from . import _files
-from ._storages import Storages, locate
+from . import _files, _static
+from ._storages import Archived, Storages, locate
 
 _STRICT_SETTINGS = "LEASEHOLD_FILES_COLUMNS", "LEASEHOLD_FILES_IGNORE", "LEASEHOLD_FILES_ROUTE"
 _USES_AT_ONCE = 1000
@@ -33,7 +33,7 @@ def deleter(database: str = DEFAULT_DB_ALIAS) -> Deleter:
         _References(),
         Storages(),
         database=database,
-        permanent=(_files.BadKey, SuspiciousFileOperation),
+        permanent=(_files.BadKey, SuspiciousFileOperation, Archived),
         quarantine=getattr(settings, "LEASEHOLD_FILES_QUARANTINE", None),
         after=_announce,
     )
@@ -41,7 +41,8 @@ def deleter(database: str = DEFAULT_DB_ALIAS) -> Deleter:
 
 def _announce(key: str) -> None:
     storage, name = locate(key)
-    file_deleted.send(None, storage=storage, name=name)
+    for one in _files.members_of(storage):
+        file_deleted.send(None, storage=one, name=name)
 
 
 class _References(Columns):
@@ -58,9 +59,11 @@ class _References(Columns):
         used: dict[str, str] = {}
         for storage, keys_by_name in _by_storage(keys):
             found = super()._named_in_code(list(keys_by_name))
-            for field in (field for field in _files.all_fields() if _files.overlap(field.storage, storage)):
+            for field in (field for field in _files.all_fields() if _files.overlap(_files.storage_in(field), storage)):
                 defaults = _files.defaults_of(field) | {str(field.get_default())}
-                found |= dict.fromkeys(_files.names_in(storage, field.storage, defaults), f"the default of {field}")
+                found |= dict.fromkeys(
+                    _files.names_in(storage, _files.storage_in(field), defaults), f"the default of {field}"
+                )
             used |= {key: found[name] for name, key in keys_by_name.items() if name in found}
         return used
 
@@ -69,7 +72,7 @@ class _References(Columns):
         for storage, keys_by_name in _by_storage(keys):
             found = super()._named_in_columns(db, list(keys_by_name))
             for field, alias in fields:
-                names = _files.names_in(field.storage, storage, keys_by_name)
+                names = _files.names_in(_files.storage_in(field), storage, keys_by_name)
                 found |= {names[name]: why for name, why in _referenced(field, alias, list(names), self._scope).items()}
             used |= {key: found[name] for name, key in keys_by_name.items() if name in found}
         return used
@@ -78,20 +81,38 @@ class _References(Columns):
         """A declared column does not tell its storage, so with several its names are only possible keys of each."""
         watched = _files.watched()
         for use in super()._uses(db):
-            if use.sort in ("text", "unchecked"):
+            if use.sort in ("text", "foreign", "unchecked"):
                 yield use
             else:
                 sort = use.sort if len(watched) == 1 else "possible key"
                 yield from (Use(sort, _files.key_of(prefix, use.value), use.place) for prefix in watched)
         for field, alias in _columns(db.alias):
-            if near := {prefix: one for prefix, one in watched.items() if _files.overlap(field.storage, one)}:
+            storage = _files.storage_in(field)
+            if near := {prefix: one for prefix, one in watched.items() if _files.overlap(storage, one)}:
                 uses = _column_of(field)._uses(connections[alias], self._scope)
                 while some := list(itertools.islice(uses, _USES_AT_ONCE)):
-                    yield from _as_keys(some, field.storage, near)
+                    yield from _as_keys(some, storage, near)
 
     def _labels(self, db: Any) -> set[str]:
         fields = (field for field, alias in _columns(db.alias) if alias == db.alias)
         return super()._labels(db) | Columns(*map(_column_of, fields))._labels(db)
+
+    def _sample(self, db: Any, prefix: str) -> Iterator[str]:
+        storage = _files.watched().get(prefix)
+        for field, alias in _columns(db.alias):
+            if field in _files.delays and _files.is_same(_files.storage_in(field), storage):
+                names = set(_column_of(field)._sample(connections[alias], self._scope)) - _files.defaults_of(field)
+                yield from (_files.key_of(prefix, name) for name in sorted(names))
+
+    def _upload_folders(self) -> set[str]:
+        paths = (field.upload_to for field in _files.delays if not callable(field.upload_to))
+        return {
+            f"{folder}/" for path in paths if (folder := f"{path}/".partition("%")[0].rpartition("/")[0].strip("/"))
+        }
+
+    def _static_files(self) -> Callable[[str], bool]:
+        tests = {prefix: _static.files_in(storage) for prefix, storage in _files.watched().items()}
+        return lambda key: tests["".join(key.partition(":")[:2])](_files.split(key)[1])
 
 
 def _by_storage(keys: list[str]) -> Iterator[tuple[Any, dict[str, str]]]:

@@ -1,12 +1,13 @@
 """The registered fields, and how a file is named: in a field, in a storage and in the outbox."""
 
 import functools
+import itertools
 import logging
 import os
 import re
 import threading
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from fnmatch import fnmatchcase
 from typing import Any
 from urllib.parse import quote, unquote
@@ -14,7 +15,7 @@ from urllib.parse import quote, unquote
 from django.apps import apps
 from django.conf import settings
 from django.core.exceptions import FieldDoesNotExist
-from django.core.files.storage import FileSystemStorage, default_storage
+from django.core.files.storage import FileSystemStorage, Storage, default_storage
 from django.db import DEFAULT_DB_ALIAS, connections, models, router
 from django.utils.functional import LazyObject, empty
 
@@ -28,12 +29,34 @@ _ESCAPED = re.compile("[%\x00-\x1f\x7f-\x9f]")
 
 delays: dict[Any, float] = {}
 """Each registered field, with the seconds for which its files outlive their last reference."""
+picked: dict[Any, list[Any]] = {}
+"""The further storages that `register` was told of."""
 _installed: set[tuple[object, ...]] = set()
 _migrating = threading.Event()
 
 
 class BadKey(LookupError):
     """A key names a field that was renamed or removed, or was not made by `key_of`."""
+
+
+class Several:
+    """The storages among which a field picks by row. A key does not tell which has the file, so the worker looks."""
+
+    def __init__(self, members: list[Any]) -> None:
+        self.members = [one for at, one in enumerate(members) if not any(is_same(one, it) for it in members[:at])]
+
+
+def storage_in(field: Any) -> Any:
+    """django-filer's field has its storages in a dictionary."""
+    own = getattr(field, "storages", None)
+    members = [one for one in own.values() if isinstance(one, Storage)] if isinstance(own, Mapping) else []
+    if members or field in picked:
+        return Several([*(members or [field.storage]), *picked.get(field, ())])
+    return field.storage
+
+
+def members_of(storage: Any) -> list[Any]:
+    return storage.members if isinstance(storage, Several) else [storage]
 
 
 def outbox_of(alias: str) -> Outbox:
@@ -98,6 +121,9 @@ def root_of(storage: Any) -> tuple[str, str] | None:
 
 def names_in(other: Any, storage: Any, names: Iterable[str]) -> dict[str, str]:
     """Maps what the other storage would call these files to their names. If in doubt, the two are the same."""
+    if isinstance(storage, Several) or isinstance(other, Several):
+        names, pairs = list(names), itertools.product(members_of(other), members_of(storage))
+        return {theirs: ours for pair in pairs for theirs, ours in names_in(*pair, names).items()}
     ours, theirs = root_of(storage), root_of(other)
     if ours is None or theirs is None:
         return {name: name for name in names}
@@ -107,6 +133,8 @@ def names_in(other: Any, storage: Any, names: Iterable[str]) -> dict[str, str]:
 
 def overlap(one: Any, other: Any) -> bool:
     """Whether a file may be in both storages."""
+    if isinstance(one, Several) or isinstance(other, Several):
+        return any(itertools.starmap(overlap, itertools.product(members_of(one), members_of(other))))
     ours, theirs = root_of(one), root_of(other)
     if ours is None or theirs is None:
         return True
@@ -123,6 +151,9 @@ def unwrapped(storage: Any) -> Any:
 
 def is_same(one: Any, other: Any) -> bool:
     """Only if that is certain, because a file is deleted through whichever of them its key names."""
+    if isinstance(one, Several) or isinstance(other, Several):
+        ours, theirs = members_of(one), members_of(other)
+        return len(ours) == len(theirs) and all(map(is_same, ours, theirs))
     if unwrapped(one) is unwrapped(other):
         return True
     accounts = {(getattr(each, "endpoint_url", None), getattr(each, "account_name", None)) for each in (one, other)}
@@ -130,19 +161,19 @@ def is_same(one: Any, other: Any) -> bool:
 
 
 def is_watched(storage: Any) -> bool:
-    return any(is_same(storage, field.storage) for field in delays)
+    return any(is_same(storage, storage_in(field)) for field in delays)
 
 
 def prefix_of(storage: Any) -> str:
     """What the keys of a watched storage begin with: `default`, or the first registered field that has the storage."""
     if is_same(storage, default_storage):
         return "default:"
-    return min(f"{one.model._meta.label_lower}.{one.name}:" for one in delays if is_same(storage, one.storage))
+    return min(f"{one.model._meta.label_lower}.{one.name}:" for one in delays if is_same(storage, storage_in(one)))
 
 
 def watched() -> dict[str, Any]:
     """The storages of the registered fields, by the prefix of their keys."""
-    return {prefix_of(field.storage): field.storage for field in delays}
+    return {prefix_of(storage): storage for storage in map(storage_in, delays)}
 
 
 def matcher(setting: str) -> Callable[[str], bool]:
@@ -172,6 +203,6 @@ def storage_of(label: str) -> Any:
         return default_storage
     model, _, field = label.rpartition(".")
     try:
-        return apps.get_model(model)._meta.get_field(field).storage
+        return storage_in(apps.get_model(model)._meta.get_field(field))
     except (LookupError, ValueError, AttributeError, FieldDoesNotExist):
         raise BadKey(f"the key must begin with 'default:' or an existing FileField, not {label!r}") from None

@@ -32,16 +32,23 @@ _INSERT = inspect.signature(models.QuerySet._insert)
 
 
 @overload
-def register(model: Model, /, *, fields: Iterable[str] | None = None, delay: float = WEEK_S) -> Model: ...
+def register(
+    model: Model, /, *, fields: Iterable[str] | None = None, delay: float = WEEK_S, storages: Iterable[Any] = ()
+) -> Model: ...
 @overload
-def register(*, fields: Iterable[str] | None = None, delay: float = WEEK_S) -> Callable[[Model], Model]: ...
-def register(model: Any = None, /, *, fields: Iterable[str] | None = None, delay: float = WEEK_S) -> Any:
+def register(
+    *, fields: Iterable[str] | None = None, delay: float = WEEK_S, storages: Iterable[Any] = ()
+) -> Callable[[Model], Model]: ...
+def register(
+    model: Any = None, /, *, fields: Iterable[str] | None = None, delay: float = WEEK_S, storages: Iterable[Any] = ()
+) -> Any:
     """Has a model's files deleted `delay` seconds after their last reference is gone. It is also a class decorator.
 
-    `fields` names some of its FileFields; the default is all, inherited ones included.
+    `fields` names some of its FileFields; the default is all, inherited ones included. If those fields pick their
+    storage by row, `storages` lists the ones besides the field's own.
     """
     if model is None:
-        return functools.partial(register, fields=fields, delay=delay)
+        return functools.partial(register, fields=fields, delay=delay, storages=storages)
     if model._meta.abstract:
         raise TypeError(f"{model.__name__} is abstract: register the models that inherit from it")
     known = {field.name: field for field in model._meta.concrete_fields if isinstance(field, models.FileField)}
@@ -50,6 +57,8 @@ def register(model: Any = None, /, *, fields: Iterable[str] | None = None, delay
         raise ValueError(f"cannot register the fields {names} of {model.__name__}: its FileFields are {list(known)}")
     _install()
     _files.delays.update({known[name]: check_delay(delay) for name in names})
+    if others := list(storages):
+        _files.picked.update({known[name]: others for name in names})
     if apps.models_ready:  # a library's model is registered in a ready(), perhaps after ours
         _uploads.route_deletions()
     return model

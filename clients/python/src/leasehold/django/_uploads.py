@@ -32,7 +32,8 @@ def install() -> None:
 def route_deletions() -> None:
     if getattr(settings, "LEASEHOLD_FILES_ROUTE", ()):
         for storage in _files.watched().values():
-            _route(_files.unwrapped(storage).__class__)
+            for one in _files.members_of(storage):
+                _route(_files.unwrapped(one).__class__)
 
 
 @contextlib.contextmanager
@@ -56,11 +57,15 @@ def _route(storage_class: type) -> None:
 
 def _delete_name(original: Callable[..., Any], storage: Any, name: Any, *more: Any, **options: Any) -> Any:
     is_routed = not _is_direct.get() and name and _files.matcher("LEASEHOLD_FILES_ROUTE")(str(name))
-    if fields := [field for field in _files.delays if is_routed and _files.is_same(field.storage, storage)]:
+    if fields := [field for field in _files.delays if is_routed and _uses(field, storage)]:
         field = max(fields, key=_files.delays.__getitem__)
         if _files.has_outbox(alias := router.db_for_write(field.model)):
             return _off_the_loop(lambda: _drop(alias, field, str(name)))
     return original(storage, name, *more, **options)
+
+
+def _uses(field: Any, storage: Any) -> bool:
+    return any(_files.is_same(one, storage) for one in _files.members_of(_files.storage_in(field)))
 
 
 def _delete_file(original: Callable[..., Any], file: Any, save: bool = True) -> None:
@@ -108,10 +113,10 @@ def _off_the_loop(call: Callable[[], T]) -> T:
 def _generate_filename(original: Callable[..., str], field: Any, instance: Any, filename: str) -> str:
     """An upload avoids a name that is in the outbox: a worker may be deleting it, or its file may be wanted back."""
     name = original(field, instance, filename)
-    if not _files.is_watched(field.storage):
+    if not _files.is_watched(storage := _files.storage_in(field)):
         return name
     own = [router.db_for_write(type(instance), instance=instance)] if field in _files.delays else []
-    key = _files.key_of(_files.prefix_of(field.storage), name)
+    key = _files.key_of(_files.prefix_of(storage), name)
 
     def is_queued() -> bool:
         aliases = filter(_files.is_ready, {*own, *_files.databases()})

@@ -62,6 +62,25 @@ class Note(models.Model):
     kept = models.FileField(blank=True, db_index=True)
 
 
+VAULT = store("vault")
+
+
+class FileByRow(models.FileField.attr_class):
+    def __init__(self, instance, field, name):
+        super().__init__(instance, field, name)
+        self.storage = VAULT if instance.is_private else field.storage
+
+
+class FieldByRow(models.FileField):
+    attr_class = FileByRow
+
+
+@register(storages=[VAULT])
+class Passport(models.Model):
+    is_private = models.BooleanField()
+    file = FieldByRow(db_index=True)
+
+
 class Link(models.Model):
     """It is not registered. Its second storage is a folder of the default one."""
 

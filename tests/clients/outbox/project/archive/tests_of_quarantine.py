@@ -2,24 +2,30 @@
 
 import io
 import os
+import re
 import shutil
+import tempfile
 import unittest
+from pathlib import Path
 from unittest import mock
 
+from django.core import checks
 from django.core.files.storage import default_storage
 from django.core.management import CommandError, call_command
 from django.db import connection
-from django.test import TransactionTestCase, override_settings
+from django.test import TransactionTestCase, modify_settings, override_settings
 
 import leasehold.testing
-from archive.models import Comment, Document, Link, Note, Scan
+from archive.models import Comment, Document, Link, Note, Passport, Scan
 from archive.tests import IS_SERVER, query, stored, upload
-from leasehold.django import deleter, file_deleted, register
+from leasehold.django import _files, deleter, file_deleted, register
 
 
 def command(*words):
     call_command(*words, stdout=(out := io.StringIO()), stderr=io.StringIO())
-    return [tuple(line.split("\t")[:2]) for line in out.getvalue().splitlines() if not line.startswith("total")]
+    return [
+        tuple(line.split("\t")[:2]) for line in out.getvalue().splitlines() if not line.startswith(("total", "folder"))
+    ]
 
 
 @override_settings(LEASEHOLD_FILES_QUARANTINE=86400)
@@ -51,7 +57,7 @@ class Quarantine(TransactionTestCase):
             model.objects.update(file=first)
             self.assertEqual((self.work(), deleted), ({"quarantined": 1, "restored": 1}, []))
             self.assertEqual((self.work(), deleted.pop()), ({"deleted": 1}, ("second", False)))
-            self.assertEqual(storage.listdir(".quarantine")[1], [])
+            self.assertEqual(list(deleter()._store.objects(".quarantine/")), [])
             with storage.open(first) as content:
                 self.assertEqual(content.read().decode(), "첫째")
             storage.delete(first)
@@ -83,9 +89,62 @@ class Quarantine(TransactionTestCase):
             self.assertEqual(restored, [("restored", "default:named.png"), ("restored", "default:in text.pdf")])
             self.assertEqual(self.work(), {"quarantined": 1})
         self.assertEqual(
-            stored(), [".quarantine/old/100%.pdf", "in text.pdf", "inner/linked.pdf", "named.png", "used.pdf"]
+            [re.sub("~/|/[0-9a-f]{32}$", "", name) for name in stored()],
+            [".quarantine/old/100%.pdf", "in text.pdf", "inner/linked.pdf", "named.png", "used.pdf"],
         )
         self.assertRaisesRegex(CommandError, "1 of 1 files", command, "restore_files", "default:unknown")
+
+    def test_the_report_suggests_upload_folders_and_leaves_static_files_out(self):
+        static = ["static/app.css", "assets/admin.js", "logo.0123456789ab.svg.gz", "staticfiles.json"]
+        for name in "papers/2024/a.pdf", "papers/b.pdf", "backup/c.pdf", "staging/papers/d.pdf", *static:
+            os.utime(default_storage.path(default_storage.save(name, upload("x"))), (0, 0))
+        Document.objects.create(file=upload("used.pdf"), preview=None)
+        self.enterContext(mock.patch.object(Document._meta.get_field("file"), "upload_to", "papers/%Y/"))
+        Path(sources := self.enterContext(tempfile.TemporaryDirectory()), "logo.svg").touch()
+        self.enterContext(modify_settings(INSTALLED_APPS={"append": "django.contrib.staticfiles"}))
+        places = {
+            "STATIC_ROOT": default_storage.path(""),
+            "STATICFILES_DIRS": [sources, default_storage.path("assets")],
+        }
+        self.enterContext(override_settings(STATIC_URL="/static/", **places))
+
+        def report(answer, *words):
+            terminal = mock.Mock(isatty=lambda: True, readline=lambda: answer)
+            with mock.patch("sys.stdin", terminal):
+                call_command("report_files", "--queue", "", *words, stdout=(out := io.StringIO()), stderr=terminal)
+            said = "".join(call.args[0] for call in terminal.write.call_args_list)
+            return [line.split("\t") for line in out.getvalue().splitlines()], said
+
+        lines, said = report("no\n")
+        folders = {name: "your application uploads" in text for sort, name, _, text in lines if sort == "folder"}
+        self.assertEqual(folders, {"backup/": False, "papers/": True, "staging/": False})
+        self.assertRegex(said, r"(?s)read all 9 objects.*folder\tbackup/.*Queue 4 files")
+        self.assertEqual((lines[-1][-1], self.work()), ("0", {}))
+        self.assertNotIn("Queue", report("no\n", "--noinput")[1])
+        self.assertEqual((report("yes\n")[0][-1][-1], self.work()), ("0", {"quarantined": 4}))
+        self.assertEqual([name for name in stored() if "quarantine" not in name], sorted([*static, "used.pdf"]))
+        call_command("report_files", stdout=io.StringIO(), stderr=(progress := io.StringIO()))
+        self.assertEqual(progress.getvalue(), "")
+
+    def test_a_field_that_picks_its_storage_by_row(self):
+        rows = [Passport.objects.create(file=upload(name), is_private=name != "open") for name in ("open", "a", "b")]
+        vault = rows[1].file.storage
+        self.assertEqual((command("report_files"), stored()), ([], ["open"]))
+        Passport.objects.exclude(file="b").delete()
+        self.assertEqual((self.work(), vault.exists("a"), vault.exists("b")), ({"quarantined": 2}, False, True))
+        Passport.objects.create(file="a", is_private=True)
+        self.assertEqual((self.work(), vault.exists("a"), stored()), ({"restored": 1, "deleted": 1}, True, []))
+        with mock.patch.dict(_files.picked, clear=True):
+            self.assertIn("leasehold.I002", [one.id for one in checks.run_checks()])
+
+    def test_erase(self):
+        Document.objects.create(file=upload("leak.png"), preview=upload("held.png"))
+        Document.objects.update(preview=None), self.work()
+        who = "--actor", "ann", "--reason", "it has leaked"
+        self.assertRaisesRegex(CommandError, "must begin with 'default:'", command, "erase_files", "leak.png", *who)
+        self.assertRaisesRegex(CommandError, "1 of 1 erasures", command, "erase_files", "default:Leak.png", *who)
+        found = command("erase_files", "default:leak.png", "default:held.png", *who)
+        self.assertEqual((found, stored()), ([("erased", "default:leak.png"), ("erased", "default:held.png")], []))
 
     @unittest.skipUnless(connection.vendor == "postgresql", "MySQL hides a database that the login may not use")
     @override_settings(LEASEHOLD_FILES_QUARANTINE=None)

@@ -62,6 +62,15 @@ public final class Batch {
             }
         }
 
+        boolean hasFailed() {
+            return failure != null;
+        }
+
+        /** Null unless it has failed, and is to be retried. */
+        String reasonToRetry() {
+            return hasFailed() && failure.retry ? failure.reason : null;
+        }
+
         private void giveUp(String reason, boolean retry) {
             failure = new Failure(reason, retry);
             lease.attempt.ledger.giveUp(lease.kind() + "/" + name());

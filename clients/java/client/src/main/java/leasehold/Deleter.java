@@ -5,16 +5,23 @@ import java.sql.Connection;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import javax.sql.DataSource;
 import leasehold.annotation.Nullable;
+import leasehold.internal.files.Erasure;
+import leasehold.internal.files.Lookout;
+import leasehold.internal.files.Outage;
+import leasehold.internal.files.Proof;
 import leasehold.internal.files.Quarantine;
 import leasehold.internal.files.Quarantine.Fate;
 import leasehold.internal.files.Report;
@@ -23,6 +30,7 @@ import leasehold.internal.files.Site;
 import leasehold.internal.files.Usage;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Link;
+import leasehold.internal.link.Wire;
 import leasehold.internal.text.Say;
 
 /**
@@ -53,6 +61,8 @@ public final class Deleter implements Handler<Batch, Exception> {
         boolean remembers;
     }
 
+    private record Pause(Duration delay, String reason) {}
+
     private final InUse inUse;
     private final Handler<String, Exception> delete;
     private final Store store;
@@ -61,6 +71,10 @@ public final class Deleter implements Handler<Batch, Exception> {
     private final Predicate<Exception> isPermanent;
     private final Duration quarantine;
     private final Handler<String, Exception> after;
+    private final Quarantine steps;
+    private final Proof proof;
+    private final Outage outage = new Outage();
+    private final Lookout lookout = new Lookout();
 
     /** {@code delete} is called after the check has committed, and must accept a missing object. */
     public Deleter(InUse inUse, Handler<String, Exception> delete) {
@@ -82,6 +96,8 @@ public final class Deleter implements Handler<Batch, Exception> {
         this.isPermanent = isPermanent;
         this.quarantine = quarantine;
         this.after = after;
+        steps = new Quarantine(store);
+        proof = new Proof(store, steps, quarantine != null);
     }
 
     /** Gets the unused keys in the transaction of their last check, and gets them again on a retry. */
@@ -117,7 +133,23 @@ public final class Deleter implements Handler<Batch, Exception> {
      */
     public void report(Leasehold client, String kind, @Nullable String queue, Duration delay,
             Consumer<Finding> findings, Consumer<String> progress) throws Exception {
-        new Report(site(client, kind), Outbox.checkDelay(delay), findings, progress).run(queue);
+        report(client, kind, queue, delay, findings, progress, count -> true);
+    }
+
+    /** The same, but {@code confirm} gets the number of orphans before they are queued, and can decline. */
+    public void report(Leasehold client, String kind, @Nullable String queue, Duration delay,
+            Consumer<Finding> findings, Consumer<String> progress, LongPredicate confirm) throws Exception {
+        new Report(site(client, kind), Outbox.checkDelay(delay), findings, progress).run(queue, confirm);
+    }
+
+    /** Deletes this file and its quarantined copy now, even if it is in use, and records who asked and why. */
+    public Finding erase(Leasehold client, String kind, String key, String actor, String reason) throws Exception {
+        return new Erasure(site(client, kind), key, actor, reason).run(after);
+    }
+
+    /** Tests the store as a worker does before its first deletion. Logs and returns what is wrong with it. */
+    public Optional<String> testStore(Leasehold client, String kind) throws Exception {
+        return Optional.ofNullable(faultOfStore(client, kind, List.of()));
     }
 
     /** Brings these files back from the quarantine, and all that are in use. */
@@ -132,19 +164,79 @@ public final class Deleter implements Handler<Batch, Exception> {
     @Override
     public void handle(Batch batch) throws Exception {
         Item lease = batch.lease;
+        List<String> keys = batch.items().stream().map(Batch.Entry::name).toList();
+        String fault = faultOfStore(lease.client, lease.kind(), keys);
+        if (fault != null) {
+            Duration delay = outage.delayFor(lease.name(), Link.now());
+            if (delay != null) {
+                lease.later(delay, fault);
+            }
+            throw new LeaseException(fault); // dead items raise an alert even if the kind has no brake
+        }
         Check check = check(batch);
         Map<Fate, List<String>> fates = new HashMap<>();
-        String outcome = null;
-        for (Batch.Entry entry : batch.items()) {
-            batch.check();
-            outcome = settle(lease.kind(), entry, check, fates);
-            lease.client.observer.deletionEnded(lease.kind(), outcome);
-        }
+        Pause pause = settleAll(batch, keys, check, fates);
         if (check.remembers && !fates.isEmpty()) {
             inTransaction(lease.client, lease, connection -> remember(lease, connection, fates));
         }
-        if (!lease.isBundle() && check.begun.isEmpty() && List.of("kept", "restored").contains(outcome)) {
+        if (pause != null) {
+            Link.LOG.warn("{} is put off: {}", lease, pause.reason);
+            lease.later(pause.delay, pause.reason);
+        }
+        if (!lease.isBundle() && check.begun.isEmpty() && !batch.items().get(0).hasFailed()) {
             lease.finish(Map.of("kept", true));
+        }
+    }
+
+    private String faultOfStore(Leasehold client, String kind, List<String> keys) throws Exception {
+        String fault = store == null || client.backend.isInProcess() ? null : proof.fault(keys, site(client, kind));
+        if (fault != null) {
+            Link.LOG.error("{}: {}", kind, fault);
+        }
+        return fault;
+    }
+
+    /**
+     * Returns null unless the store is down. After a failure, the rest are tried in random order, so that a folder of
+     * bad files is not taken for an outage.
+     */
+    private Pause settleAll(Batch batch, List<String> keys, Check check, Map<Fate, List<String>> fates)
+            throws InterruptedException {
+        Item lease = batch.lease;
+        List<Batch.Entry> order = new ArrayList<>(batch.items());
+        boolean mayWait = true;
+        boolean isShuffled = false;
+        for (int at = 0, failures = 0; at < order.size(); at++) {
+            batch.check();
+            restoreAhead(lease, keys);
+            Batch.Entry entry = order.get(at);
+            String outcome = settle(lease.kind(), entry, check, fates);
+            lease.client.observer.deletionEnded(lease.kind(), outcome);
+            if (List.of("deleted", "quarantined", "restored").contains(outcome)) {
+                failures = 0;
+                outage.noteSuccess(Link.now());
+            } else if (entry.reasonToRetry() != null) {
+                if (!isShuffled) {
+                    Collections.shuffle(order.subList(at + 1, order.size()));
+                    isShuffled = true;
+                }
+                if (++failures == Outage.FAILURES && mayWait) {
+                    Duration delay = outage.delayFor(lease.name(), Link.now());
+                    if (delay != null) {
+                        return new Pause(delay, Say.STORE_DOWN.of(failures, Wire.reason(entry.reasonToRetry(), 300)));
+                    }
+                    mayWait = false;
+                }
+            }
+        }
+        return null;
+    }
+
+    private void restoreAhead(Item lease, List<String> keys) throws InterruptedException {
+        if (quarantine != null && !lease.client.backend.isInProcess() && lookout.isDue()) {
+            for (long left = lookout.restore(site(lease.client, lease.kind()), keys); left > 0; left--) {
+                lease.client.observer.deletionEnded(lease.kind(), "restored");
+            }
         }
     }
 
@@ -212,12 +304,12 @@ public final class Deleter implements Handler<Batch, Exception> {
         }
         if (check.used.containsKey(key)) {
             return quarantine == null ? new Fate("kept", check.used.get(key), false)
-                    : Quarantine.keep(store, key, check.used.get(key), isPurge(entry));
+                    : steps.keep(key, check.used.get(key), isPurge(entry));
         }
         if (!check.begun.contains(key)) {
             return null;
         }
-        Fate fate = quarantine == null ? deleteNow(key) : Quarantine.remove(store, key, isPurge(entry));
+        Fate fate = quarantine == null ? deleteNow(key) : steps.remove(key, isPurge(entry));
         if (fate.name().equals("deleted")) {
             try {
                 after.handle(key);
@@ -273,7 +365,7 @@ public final class Deleter implements Handler<Batch, Exception> {
         };
         var declared = columns == null ? new Site.Declared(List.of(), new FileColumns().scope, check)
                 : new Site.Declared(columns.columns, columns.scope, columns::namedInCode);
-        return new Site(kind, client.outbox(kind), store, transactions, check, declared, quarantine != null);
+        return new Site(kind, client.outbox(kind), store, steps, transactions, check, declared, quarantine != null);
     }
 
     /** The lease checks the commit; it may be null. */

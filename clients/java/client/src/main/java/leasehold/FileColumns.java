@@ -15,6 +15,7 @@ import java.util.stream.Stream;
 import leasehold.annotation.Nullable;
 import leasehold.internal.files.Column;
 import leasehold.internal.files.Scope;
+import leasehold.internal.files.Urls;
 
 /**
  * A check for a {@link Deleter} that searches these columns, and remembers which of them has kept a file. A column is
@@ -35,7 +36,16 @@ public final class FileColumns implements Deleter.InUse {
         this.scope = scope;
     }
 
-    /** Adds a column whose values are keys. */
+    /**
+     * A key function for columns of URLs. A base is what comes before the key, such as https://cdn.example/media/. Give
+     * every base that your rows have ever had; one without a host matches any host. The scheme, the query and the
+     * fragment are ignored, and the rest is decoded. A value that has no host and no leading slash is a key already.
+     */
+    public static UnaryOperator<@Nullable String> urlKey(String base, String... more) {
+        return new Urls(Stream.concat(Stream.of(base), Stream.of(more)).toList());
+    }
+
+    /** Adds a column whose values are keys. An array, JSON or a large object of PostgreSQL is searched as a text. */
     public FileColumns holding(String column) {
         return with(Column.named(column, false, null));
     }

@@ -19,6 +19,7 @@ class Command(FileCommand):
         parser.add_argument("--until-idle", type=float, metavar="SECONDS", help="exit after so long without work")
 
     def run(self, kind: str, handler: Deleter, options: dict[str, Any]) -> None:
+        handler._test_store(kind, [])
         try:
             with Client(**getattr(settings, "LEASEHOLD_CLIENT", {})) as client:
                 worker = client.worker(kind, handler, concurrency=options["concurrency"])

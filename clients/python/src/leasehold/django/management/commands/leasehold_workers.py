@@ -9,7 +9,7 @@ from django.conf import settings
 from django.core.management import BaseCommand, CommandError
 from django.utils.module_loading import import_string
 
-from leasehold import Client, LeaseError
+from leasehold import Client, Deleter, LeaseError
 from leasehold._worker import serve_all
 from leasehold.django import _files, deleter
 
@@ -34,6 +34,9 @@ class Command(BaseCommand):  # type: ignore[misc]
         if unknown := set(options["kinds"]) - set(handlers):
             raise CommandError(f"no handler has the kind {min(unknown)}; there are {', '.join(sorted(handlers))}")
         chosen = {kind: handlers[kind]() for kind in options["kinds"] or handlers}
+        for kind, one in chosen.items():
+            if isinstance(one, Deleter):
+                one._test_store(kind, [])
         try:
             with Client(**getattr(settings, "LEASEHOLD_CLIENT", {})) as client:
                 workers = [client.worker(kind, one, concurrency=threads) for kind, one in chosen.items()]

@@ -1,9 +1,11 @@
 """manage.py report_files: compares the storages with the database."""
 
+import sys
 from argparse import ArgumentParser
 from typing import Any
 
 from leasehold import Deleter
+from leasehold import _say as say
 from leasehold.django import _files
 from leasehold.django.management import FileCommand
 
@@ -17,12 +19,28 @@ class Command(FileCommand):
     def add_arguments(self, parser: ArgumentParser) -> None:
         super().add_arguments(parser)
         parser.add_argument("--queue", metavar="PREFIX", help="queue the old orphans whose names begin so; '' for all")
+        parser.add_argument("--noinput", "--no-input", action="store_true", help="do not ask first on a terminal")
 
     def run(self, kind: str, handler: Deleter, options: dict[str, Any]) -> None:
         def progress(text: str) -> None:
-            if options["verbosity"]:
+            if options["verbosity"] and self.stderr.isatty():
                 self.stderr.write(text, style_func=str)
 
+        def confirm(count: int) -> bool:
+            if options["noinput"] or not (sys.stdin and sys.stdin.isatty() and self.stderr.isatty()):
+                return True
+            self.stdout.flush()
+            self.stderr.write(say.QUEUE_QUESTION(count), style_func=str, ending=" ")
+            self.stderr.flush()
+            return sys.stdin.readline().strip().lower() in ("y", "yes")
+
         delay = max(_files.delays.values())
-        for finding in handler.report(kind, queue=options["queue"], delay=delay, progress=progress):
+        for finding in handler.report(kind, queue=options["queue"], delay=delay, progress=progress, confirm=confirm):
             self.stdout.write(str(finding))
+            if (
+                finding.type == "folder"
+                and options["queue"] is not None
+                and self.stderr.isatty()
+                and not self.stdout.isatty()
+            ):
+                self.stderr.write(str(finding), style_func=str)  # the question is about these

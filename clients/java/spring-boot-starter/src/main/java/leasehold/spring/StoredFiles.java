@@ -17,6 +17,7 @@ import leasehold.Leasehold;
 import leasehold.Worker;
 import leasehold.internal.files.Column;
 import leasehold.internal.files.Scope;
+import leasehold.internal.link.Link;
 import leasehold.internal.text.Say;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.springframework.beans.factory.SmartInitializingSingleton;
@@ -83,8 +84,21 @@ final class StoredFiles implements ItemHandlers.Deleters, SmartInitializingSingl
     @Override
     public Collection<Worker> startOwn() {
         return settings.values().stream().filter(kind -> kind.store != null)
-                .map(kind -> client.worker(kind.name).concurrency(kind.concurrency).startBatches(deleterOf(kind, null)))
-                .toList();
+                .map(this::start).toList();
+    }
+
+    /** A store that is slow to answer must not delay the application's start. */
+    private Worker start(FileKind kind) {
+        Deleter deleter = deleterOf(kind, null);
+        Link.daemon("leasehold-store-test", () -> {
+            try {
+                deleter.testStore(client, kind.name);
+            } catch (Exception error) {
+                Link.LOG.warn("{}: the store is tested later, because the columns cannot be read: {}", kind.name,
+                        error.toString());
+            }
+        }).start();
+        return client.worker(kind.name).concurrency(kind.concurrency).startBatches(deleter);
     }
 
     private FileKind settingsOf(String name) {

@@ -3,6 +3,7 @@ package leasehold.internal.files;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
+import java.util.Objects;
 import leasehold.internal.jdbc.Dialect;
 
 /** Asks the database's catalog for columns. A test of the rules holds these statements equal to Python's. */
@@ -10,7 +11,9 @@ public final class Catalog {
     public static final String POSTGRESQL = """
         SELECT n.nspname || '.' || c.relname || '.' || a.attname,
                quote_ident(n.nspname) || '.' || quote_ident(c.relname),
-               quote_ident(a.attname) || CASE WHEN t.typcategory = 'S' THEN '' ELSE '::text' END,
+               CASE WHEN t.typcategory = 'S' THEN q.name
+                    WHEN t.typname = 'bytea' THEN 'convert_from(' || q.name || ', ''UTF8'')'
+                    ELSE q.name || '::text' END,
                CASE WHEN NOT (has_schema_privilege(n.oid, 'USAGE') AND has_column_privilege(c.oid, a.attnum, 'SELECT'))
                     THEN 'this login may not read it: grant it SELECT'
                     WHEN row_security_active(c.oid) AND (
@@ -21,11 +24,19 @@ public final class Catalog {
                           WHERE CASE r WHEN 0 THEN true ELSE pg_has_role(r, 'USAGE') END)) IS NOT TRUE
                     THEN 'row-level security hides rows from this login: give it BYPASSRLS, or a policy USING (true)'
                END,
-               CASE WHEN pg_table_is_visible(c.oid) THEN 'own' END
+               CASE WHEN pg_table_is_visible(c.oid) THEN 'own' END,
+               CASE WHEN q.is_object OR t.typcategory = 'A' OR t.typname ~ '^(jsonb?|xml|hstore)$' THEN 'compound'
+                    WHEN t.typcategory IN ('B', 'D', 'N', 'T') THEN 'scalar' END,
+               CASE WHEN q.is_object OR t.typcategory = 'S' THEN replace(
+                 'CASE WHEN octet_length(@) <= 10 AND @ COLLATE "C" ~ ''^[0-9]+$'' THEN concat_ws('' '', @, ('
+                 || 'SELECT convert_from(lo_get(l_o.oid), ''UTF8'') FROM pg_largeobject_metadata l_o'
+                 || ' WHERE l_o.oid = least(@::bigint, 4294967295)::oid)) ELSE @ END', '@', q.name || '::text') END
           FROM (SELECT ?::name AS s, ?::name AS t, ?::name AS c) asked, pg_class c
           JOIN pg_namespace n ON n.oid = c.relnamespace
           JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
           JOIN pg_type t ON t.oid = a.atttypid
+          JOIN LATERAL (SELECT quote_ident(a.attname), 'oid'::regtype IN (t.oid, t.typbasetype)) q (name, is_object)
+            ON true
          WHERE c.relpersistence <> 't' AND (
                  c.relname IN (asked.t, lower(asked.t)::name) AND a.attname IN (asked.c, lower(asked.c)::name)
                  AND (asked.s IS NULL OR n.nspname IN (asked.s, lower(asked.s)::name))
@@ -33,7 +44,7 @@ public final class Catalog {
                       OR c.relkind IN ('v', 'm', 'f') AND (asked.s IS NOT NULL OR pg_table_is_visible(c.oid)))
               OR asked.t IS NULL AND c.relkind IN ('r', 'p') AND NOT c.relispartition
                  AND n.nspname !~ '^(pg_|information_schema$|lease$|lease_(outbox|gate|guard)$)'
-                 AND (t.typcategory = 'S' OR t.typname ~ '^(_text|_varchar|_?jsonb?|xml|hstore)$'))
+                 AND (t.typcategory = 'S' OR q.is_object OR t.typname ~ '^(_text|_varchar|_?jsonb?|xml|hstore)$'))
          ORDER BY 1
         """;
     public static final String MYSQL_SELECT = """
@@ -42,7 +53,11 @@ public final class Catalog {
                CONCAT('`', REPLACE(column_name, '`', '``'), '`'),
                CASE WHEN table_schema <> DATABASE() AND FIND_IN_SET('select', privileges) = 0
                     THEN 'this login may not read it: grant it SELECT' END,
-               CASE WHEN table_schema = DATABASE() THEN 'own' END
+               CASE WHEN table_schema = DATABASE() THEN 'own' END,
+               CASE WHEN data_type = 'json' OR data_type = 'longtext' AND collation_name = 'utf8mb4_bin' THEN 'compound'
+                    WHEN data_type REGEXP 'binary|blob' THEN 'bytes'
+                    WHEN data_type NOT REGEXP 'char|text|enum|set|uuid' THEN 'scalar' END,
+               NULL
           FROM information_schema.columns
          WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
            AND table_schema NOT IN ('lease_gate', 'lease_guard')
@@ -66,8 +81,20 @@ public final class Catalog {
      * @param obstacle why some of its rows cannot be seen, with the remedy, or null
      * @param isOwn false if it only has the name of a table, in a schema that the application's own statement would not
      *     read
+     * @param sort a compound value, such as an array, JSON or a large object, is never a key itself; bytes may be no
+     *     text, and a scalar is none; or null
+     * @param text SQL that adds to a number the text of its large object, which is how Hibernate stores a Lob
      */
-    public record Place(String label, String table, String value, String obstacle, boolean isOwn) {}
+    public record Place(String label, String table, String value, String obstacle, boolean isOwn, String sort,
+            String text) {
+        public Place(String label, String table, String value, String obstacle, boolean isOwn) {
+            this(label, table, value, obstacle, isOwn, null, value);
+        }
+
+        Place with(String newObstacle, boolean isNowOwn) {
+            return new Place(label, table, value, newObstacle, isNowOwn, sort, text);
+        }
+    }
 
     private Catalog() {}
 
@@ -78,7 +105,7 @@ public final class Catalog {
                 ? ask(connection, POSTGRESQL, schema, table, column)
                 : ask(connection, MYSQL_SELECT + MYSQL_NAMED, schema, schema, table, table, column);
         return schema == null ? places
-                : places.stream().map(one -> new Place(one.label, one.table, one.value, one.obstacle, true)).toList();
+                : places.stream().map(one -> one.with(one.obstacle, true)).toList();
     }
 
     static List<Place> textPlaces(Connection connection) throws SQLException {
@@ -91,6 +118,8 @@ public final class Catalog {
 
     private static List<Place> ask(Connection connection, String sql, Object... arguments) throws SQLException {
         return Dialect.query(connection, sql, arguments).stream()
-                .map(row -> new Place(row.get(0), row.get(1), row.get(2), row.get(3), row.get(4) != null)).toList();
+                .map(row -> new Place(row.get(0), row.get(1), row.get(2), row.get(3), row.get(4) != null,
+                        row.get(5), Objects.requireNonNullElse(row.get(6), row.get(2))))
+                .toList();
     }
 }

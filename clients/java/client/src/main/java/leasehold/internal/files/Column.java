@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
@@ -33,9 +34,14 @@ public record Column(String table, String column, boolean contains, UnaryOperato
     private static final int PATTERNS_PER_QUERY = 10;
     /** MySQL's errors for a key that an older column could not even hold. */
     private static final List<Integer> NOT_IN_CHARSET = List.of(1267, 1270, 1271, 3988);
+    private static final int SAMPLE = 20;
+    private static final String NOT_UTF8 = "22021";
 
-    /** The store should have each key. A possible key keeps a file if there is one, and so does a name in a text. */
-    enum Sort { KEY, POSSIBLE_KEY, TEXT, UNCHECKED }
+    /**
+     * The store should have each key. A possible key keeps a file if there is one, and so does a name in a text. The
+     * key function has left a foreign value to another store.
+     */
+    enum Sort { KEY, POSSIBLE_KEY, FOREIGN, TEXT, UNCHECKED }
 
     /** What the report learns from a column. */
     interface Uses {
@@ -53,44 +59,78 @@ public record Column(String table, String column, boolean contains, UnaryOperato
     /** Each of the keys that it has, with the first place. A lenient collation adds other spellings. */
     public Map<String, String> find(Connection connection, List<String> keys, Scope scope) throws SQLException {
         Map<String, String> found = new HashMap<>();
-        boolean isFew = keys.size() <= NAMES_PER_QUERY;
-        Set<String> asked = new HashSet<>(keys);
-        Mentions mentions = contains ? new Mentions(keys) : null;
-        // LIKE cannot narrow the rows for a key function, because that may add to a value or decode it in any way.
-        List<String> patterns = contains && keys.size() <= PATTERNS_PER_QUERY
-                ? keys.stream().map(Mentions::likePattern).distinct().toList() : List.of();
-        for (Place place : keys.isEmpty() ? List.<Place>of() : scope.select(table + "." + column, places(connection))) {
-            if (place.obstacle() != null) {
-                continue;
+        for (Place place : keys.isEmpty() ? List.<Place>of() : select(connection, scope)) {
+            if (place.obstacle() == null) {
+                findIn(connection, place, keys, named -> found.putIfAbsent(named, place.label()));
             }
-            if (isFew && !contains && key == null) {
-                matches(connection, place, keys).forEach(value -> found.putIfAbsent(value, place.label()));
-                continue;
-            }
-            values(connection, place, patterns, value ->
-                    (contains ? mentions.find(value).stream() : Stream.of(value, keyIn(value)).filter(asked::contains))
-                            .forEach(named -> found.putIfAbsent(named, place.label())));
         }
         return found;
     }
 
+    private void findIn(Connection connection, Place place, List<String> keys, Consumer<String> each)
+            throws SQLException {
+        if (isText(place)) {
+            var mentions = new Mentions(keys);
+            List<String> patterns = keys.size() <= PATTERNS_PER_QUERY && !"bytes".equals(place.sort())
+                    ? keys.stream().map(Mentions::likePattern).distinct().toList() : List.of();
+            texts(connection, place, patterns, text -> mentions.find(text).forEach(each));
+        }
+        if (isKey(place) && key == null && keys.size() <= NAMES_PER_QUERY) {
+            matches(connection, place, keys).forEach(each);
+        } else if (isKey(place)) { // LIKE cannot narrow the rows, because a key function may decode a value in any way
+            Set<String> asked = new HashSet<>(keys);
+            values(connection, place, "", one -> Stream.of(one, keyIn(one)).filter(asked::contains).forEach(each));
+        }
+    }
+
     /** All that {@link #find} could find, in one pass. */
     void uses(Connection connection, Scope scope, Uses uses) throws SQLException {
-        for (Place place : scope.select(table + "." + column, places(connection))) {
+        for (Place place : select(connection, scope)) {
             if (place.obstacle() != null) {
                 uses.add(Sort.UNCHECKED, place.obstacle(), place);
                 continue;
             }
-            values(connection, place, List.of(), value -> {
-                String named = keyIn(value);
-                if (named != null && !named.isEmpty()) {
-                    uses.add(contains ? Sort.TEXT : Sort.KEY, named, place);
-                }
-                if (!value.equals(named)) {
-                    uses.add(Sort.POSSIBLE_KEY, value, place);
-                }
-            });
+            if (isText(place)) {
+                texts(connection, place, List.of(), text -> uses.add(Sort.TEXT, text, place));
+            }
+            if (isKey(place)) {
+                values(connection, place, "", value -> {
+                    String named = Objects.toString(keyIn(value), "");
+                    uses.add(named.isEmpty() ? Sort.FOREIGN : Sort.KEY, named.isEmpty() ? value : named, place);
+                    if (!value.equals(named)) {
+                        uses.add(Sort.POSSIBLE_KEY, value, place);
+                    }
+                });
+            }
         }
+    }
+
+    /** Some keys from both ends, because the oldest rows' files may be lost. */
+    List<String> sample(Connection connection, Scope scope) throws SQLException {
+        List<String> found = new ArrayList<>();
+        for (Place place : select(connection, scope)) {
+            if (place.obstacle() == null && !isText(place)) {
+                for (String order : List.of("", " ORDER BY 1", " ORDER BY 1 DESC")) {
+                    values(connection, place, order + " LIMIT " + SAMPLE, found::add);
+                }
+            }
+        }
+        return found.stream().map(this::keyIn).filter(named -> named != null && !named.isEmpty()).toList();
+    }
+
+    boolean isText(Place place) {
+        return contains || "compound".equals(place.sort());
+    }
+
+    /** A key function gets a compound value whole. */
+    private boolean isKey(Place place) {
+        return key != null || !isText(place);
+    }
+
+    private List<Place> select(Connection connection, Scope scope) throws SQLException {
+        return scope.select(table + "." + column, places(connection).stream()
+                .map(one -> contains && one.obstacle() == null && "scalar".equals(one.sort())
+                        ? one.with(Say.COLUMN_NOT_TEXTUAL.of(), one.isOwn()) : one).toList());
     }
 
     /** The catalog lacks an entity's subselect, and the test kit's H2. */
@@ -116,17 +156,37 @@ public record Column(String table, String column, boolean contains, UnaryOperato
         return name.replaceAll("[\"`]", "");
     }
 
-    /** Those that match one of the LIKE patterns, or all. */
-    private static void values(Connection connection, Place place, List<String> patterns, Consumer<String> each)
+    private static void values(Connection connection, Place place, String end, Consumer<String> each)
             throws SQLException {
-        String condition = patterns.isEmpty() ? place.value() + " IS NOT NULL"
-                : String.join(" OR ", Collections.nCopies(patterns.size(), place.value() + " LIKE ?"));
-        Rows.each(connection, "SELECT " + place.value() + " FROM " + place.table() + " WHERE " + condition, value -> {
-            if (!value.isEmpty()) {
-                each.accept(value);
+        read(connection, place, place.value(), place.value() + " IS NOT NULL" + end, List.of(), each);
+    }
+
+    /** Those that match one of the LIKE patterns, or all. */
+    private static void texts(Connection connection, Place place, List<String> patterns, Consumer<String> each)
+            throws SQLException {
+        read(connection, place, place.text(), patterns.isEmpty() ? place.value() + " IS NOT NULL"
+                : String.join(" OR ", Collections.nCopies(patterns.size(), place.text() + " LIKE ?")), patterns, each);
+    }
+
+    private static void read(Connection connection, Place place, String selected, String condition,
+            List<String> patterns, Consumer<String> each) throws SQLException {
+        String refusal = Say.COLUMN_UNCHECKED.of(place.label(), Say.COLUMN_NOT_TEXT.of());
+        try {
+            Rows.each(connection, "SELECT " + selected + " FROM " + place.table() + " WHERE " + condition, value -> {
+                if ("bytes".equals(place.sort()) && value.contains("\ufffd")) { // what a driver makes of bad UTF-8
+                    throw new LeaseException(refusal);
+                }
+                if (!value.isEmpty()) {
+                    each.accept(value);
+                }
+                return true;
+            }, patterns.toArray());
+        } catch (SQLException error) {
+            if (NOT_UTF8.equals(error.getSQLState())) {
+                throw new LeaseException(refusal, error);
             }
-            return true;
-        }, patterns.toArray());
+            throw error;
+        }
     }
 
     private static List<String> matches(Connection connection, Place place, List<String> keys) throws SQLException {

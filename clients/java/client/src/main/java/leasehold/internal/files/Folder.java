@@ -1,6 +1,7 @@
 package leasehold.internal.files;
 
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -12,8 +13,12 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import leasehold.Store;
+import leasehold.internal.link.Link;
 import leasehold.internal.text.Say;
 
 /** See {@link Store#of}. */
@@ -21,6 +26,7 @@ public record Folder(Path root) implements Store {
     @Override
     public void delete(String key) throws IOException {
         Files.deleteIfExists(pathOf(key));
+        prune(key);
     }
 
     @Override
@@ -42,27 +48,74 @@ public record Folder(Path root) implements Store {
         }
         Files.createDirectories(pathOf(target).getParent());
         Files.move(pathOf(source), pathOf(target), StandardCopyOption.REPLACE_EXISTING);
+        prune(source);
+    }
+
+    @Override
+    public void putProbe(String key) throws IOException {
+        Files.createDirectories(pathOf(key).getParent());
+        Files.writeString(pathOf(key), "A test of Leasehold's quarantine.");
     }
 
     @Override
     public void list(String folder, Consumer<Listed> each) throws IOException {
+        list(folder, each, (name, error) -> Link.LOG.warn("{}: {}", name, Say.FOLDER_UNREADABLE.of(error)));
+    }
+
+    /** It goes on after an inner folder that cannot be read. */
+    void list(String folder, Consumer<Listed> each, BiConsumer<String, Exception> skip) throws IOException {
         Path top = root.toRealPath();
         Files.walkFileTree(top.resolve(folder), new SimpleFileVisitor<>() {
             @Override
             public FileVisitResult visitFile(Path file, BasicFileAttributes facts) {
                 if (!facts.isSymbolicLink() || !Files.isDirectory(file)) {
-                    String key = top.relativize(file).toString().replace(top.getFileSystem().getSeparator(), "/");
-                    each.accept(new Listed(key, facts.size(), facts.lastModifiedTime().toInstant()));
+                    each.accept(new Listed(keyOf(top, file), facts.size(), facts.lastModifiedTime().toInstant()));
                 }
                 return FileVisitResult.CONTINUE;
             }
 
             @Override
             public FileVisitResult visitFileFailed(Path file, IOException error) throws IOException {
-                return error instanceof NoSuchFileException ? FileVisitResult.CONTINUE
-                        : super.visitFileFailed(file, error);
+                if (error instanceof AccessDeniedException && !file.equals(top.resolve(folder))) {
+                    skip.accept(keyOf(top, file) + "/", error);
+                } else if (!(error instanceof NoSuchFileException)) {
+                    throw error;
+                }
+                return FileVisitResult.CONTINUE;
             }
         });
+    }
+
+    /** It changes if the store is exchanged under a running worker. */
+    Object volume() {
+        try {
+            return Objects.toString(Files.readAttributes(root, BasicFileAttributes.class).fileKey());
+        } catch (IOException missing) {
+            return missing;
+        }
+    }
+
+    /** Whether it looks as a mount point does without its volume. */
+    boolean isBlank() throws IOException {
+        try (Stream<Path> entries = Files.list(root)) {
+            return entries.allMatch(entry -> entry.endsWith("lost+found"));
+        } catch (NoSuchFileException missing) {
+            return true;
+        }
+    }
+
+    private void prune(String key) {
+        if (key.startsWith(Quarantine.HIDDEN)) {
+            try {
+                Files.delete(pathOf(key).getParent());
+            } catch (IOException kept) {
+                Link.LOG.trace("the folder of {} stays", key);
+            }
+        }
+    }
+
+    private static String keyOf(Path top, Path file) {
+        return top.relativize(file).toString().replace(top.getFileSystem().getSeparator(), "/");
     }
 
     private Path pathOf(String key) {

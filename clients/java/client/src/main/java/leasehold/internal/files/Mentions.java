@@ -1,12 +1,10 @@
 package leasehold.internal.files;
 
-import java.nio.charset.StandardCharsets;
 import java.text.Normalizer;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -23,23 +21,8 @@ import java.util.stream.Collectors;
  * not depend on the number of names, because each is looked up by its last word.
  */
 public final class Mentions {
-    private record Encoding(char sign, Pattern escape, Function<MatchResult, String> meaning) {}
-
     private static final Pattern WORD = Pattern.compile("[\\p{L}\\p{N}]+");
-    private static final Pattern NEVER_ENCODED = Pattern.compile("[A-Za-z0-9.-]+");
-    private static final Map<String, String> ENTITIES =
-            Map.of("amp", "&", "quot", "\"", "apos", "'", "lt", "<", "gt", ">");
-    private static final Encoding URL = new Encoding('%', Pattern.compile("(?:%\\p{XDigit}{2})++"),
-            one -> new String(HexFormat.of().parseHex(one.group().replace("%", "")), StandardCharsets.UTF_8));
-    /** JSON within JSON has more backslashes, and a URL can be a parameter of another. */
-    private static final List<Encoding> ENCODINGS = List.of(
-            new Encoding('\\', Pattern.compile("\\\\++(?:u(\\p{XDigit}{4})|([/\"])|[nrt])"),
-                    one -> one.group(1) != null ? character(one.group(1), 16)
-                            : one.group(2) != null ? one.group(2) : " "),
-            new Encoding('&', Pattern.compile("&(?:#[xX](\\p{XDigit}{1,5})|#(\\d{1,6})|(amp|quot|apos|lt|gt));"),
-                    one -> one.group(1) != null ? character(one.group(1), 16)
-                            : one.group(2) != null ? character(one.group(2), 10) : ENTITIES.get(one.group(3))),
-            URL, URL);
+    private static final Pattern NEVER_ENCODED = Pattern.compile("[A-Za-z0-9]+");
 
     private final Map<String, List<String>> names = new HashMap<>();
     private final Map<String, Set<Integer>> lengths = new HashMap<>();
@@ -81,7 +64,8 @@ public final class Mentions {
     /** Each part of the text that could be a stem, by its last word and its length. */
     static void stemsIn(String value, Function<String, Set<Integer>> lengths, Set<String> wordless,
             Consumer<String> each) {
-        for (String text : readings(value)) {
+        for (String reading : Encodings.readings(value)) {
+            String text = plain(reading);
             wordless.stream().filter(text::contains).forEach(each);
             for (Matcher word = WORD.matcher(text); word.find();) {
                 for (int length : lengths.apply(word.group())) {
@@ -95,23 +79,7 @@ public final class Mentions {
         }
     }
 
-    private static List<String> readings(String value) {
-        List<String> readings = new ArrayList<>(List.of(plain(value)));
-        String text = value;
-        for (Encoding encoding : ENCODINGS) {
-            if (text.indexOf(encoding.sign) >= 0) {
-                text = encoding.escape.matcher(text).replaceAll(encoding.meaning.andThen(Matcher::quoteReplacement));
-                readings.add(plain(text));
-            }
-        }
-        return readings;
-    }
-
     private static String plain(String text) {
         return Normalizer.normalize(text, Normalizer.Form.NFC).replace('+', ' ');
-    }
-
-    private static String character(String digits, int radix) {
-        return Character.toString(Integer.parseInt(digits, radix));
     }
 }

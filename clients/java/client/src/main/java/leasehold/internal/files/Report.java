@@ -1,22 +1,21 @@
 package leasehold.internal.files;
 
-import java.text.Normalizer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.LongSummaryStatistics;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.LongPredicate;
 import leasehold.Finding;
 import leasehold.LeaseException;
 import leasehold.internal.files.Catalog.Place;
-import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.text.Say;
 
 /** Compares the store, the columns and the outbox. Each is read once into temporary files, so memory stays flat. */
@@ -25,6 +24,7 @@ public final class Report {
     private static final int USED_SAMPLE = 10_000;
     private static final int PROGRESS_EVERY = 50_000;
     private static final int KEYS_PER_CHECK = 1000;
+    private static final int MANY = 10;
 
     /** What is known of a key. A size is null if there is no such object. */
     private static final class Facts {
@@ -68,41 +68,40 @@ public final class Report {
     private final Map<String, Long> bytes = new HashMap<>();
     private final Set<String> usedNames = new HashSet<>();
     private final Set<String> names = new HashSet<>();
-    private final Set<String> unlisted = new HashSet<>();
     private final List<Spool> parts = new ArrayList<>();
     private final Map<String, String> unchecked = new TreeMap<>();
     private final Map<String, LongSummaryStatistics> elsewhere = new TreeMap<>();
-    private final Sieve sieve;
-    private Spool strays;
+    private final List<Finding> unreadable = new ArrayList<>();
+    private Sieve sieve;
+    private Orphans orphans;
 
     public Report(Site site, Duration delay, Consumer<Finding> out, Consumer<String> progress) {
         this.site = site;
         this.delay = delay;
         this.out = out;
         this.progress = progress;
-        sieve = site.declared().columns().stream().anyMatch(Column::contains) ? new Sieve() : null;
     }
 
     /** {@code queue} is the prefix of the orphans to queue, or null. */
-    public void run(String queue) throws Exception {
-        try (Spool spool = new Spool()) {
-            strays = spool;
+    public void run(String queue, LongPredicate confirm) throws Exception {
+        try (var unnamed = new Orphans(site, this::tell)) {
+            orphans = unnamed;
             while (parts.size() < PARTS) {
                 parts.add(new Spool());
             }
             read();
             compare();
-            unchecked.forEach((label, obstacle) -> out.accept(new Finding("unchecked", label, null, obstacle)));
-            elsewhere.forEach((label, sizes) -> out.accept(new Finding("elsewhere", label, sizes.getSum(),
-                    Say.KEPT_ELSEWHERE.of(sizes.getCount()))));
+            orphans.judge();
+            remark();
             var search = new Search(site, usedNames, names);
             search.run(out, progress);
+            orphans.byFolder(Objects.toString(queue, ""), search.found);
             for (String type : List.of("used", "queued", "quarantined", "orphan", "missing")) {
                 out.accept(new Finding("total", type, bytes.getOrDefault(type, 0L), String.valueOf(countOf(type))));
             }
             if (queue != null) {
                 refuseInDoubt(search);
-                queue(queue, search.found);
+                orphans.queue(queue, search.found, delay, confirm);
             }
         } finally {
             for (Spool part : parts) {
@@ -111,14 +110,34 @@ public final class Report {
         }
     }
 
+    private void remark() {
+        unreadable.forEach(out);
+        unchecked.forEach((label, obstacle) -> out.accept(new Finding("unchecked", label, null, obstacle)));
+        elsewhere.forEach((label, sizes) -> out.accept(new Finding("elsewhere", label, sizes.getSum(),
+                Say.KEPT_ELSEWHERE.of(sizes.getCount()))));
+        long missing = countOf("missing");
+        long unnamed = countOf("orphan") + countOf("mentioned");
+        if (Math.min(missing, unnamed) >= Math.min(MANY, Math.max(2, countOf("used")))
+                && missing * 100 >= countOf("used")) {
+            out.accept(new Finding("doubt", "keys", null, Say.KEYS_DIFFER.of(missing, unnamed)));
+        }
+    }
+
     /** The columns come last, when the sieve has every name. */
     private void read() throws Exception {
+        site.database().inTransaction(connection -> {
+            for (Column column : site.declared().columns()) {
+                if (sieve == null && column.places(connection).stream().anyMatch(column::isText)) {
+                    sieve = new Sieve();
+                }
+            }
+        });
         Instant old = Instant.now().minus(delay);
         site.list("", one -> {
-            boolean isCopy = one.key().startsWith(Quarantine.FOLDER);
-            note("objects", one.key().substring(isCopy ? Quarantine.FOLDER.length() : 0),
-                    isCopy ? "copy" : one.changed().isAfter(old) ? "new" : "old", String.valueOf(one.size()));
-        });
+            String original = Quarantine.originalOf(one.key());
+            note("objects", Objects.toString(original, one.key()),
+                    original != null ? "copy" : one.changed().isAfter(old) ? "new" : "old", String.valueOf(one.size()));
+        }, (folder, error) -> unreadable.add(new Finding("unreadable", folder, null, Say.FOLDER_UNREADABLE.of(error))));
         if (countOf("objects") == 0) {
             throw new LeaseException(Say.STORE_EMPTY.of());
         }
@@ -146,7 +165,11 @@ public final class Report {
         switch (sort) {
             case UNCHECKED -> unchecked.put(place.label(), value);
             case TEXT -> sieve.find(value).forEach(stem -> partOf(stem).add(stem, "mention", place.label(), isOwn));
+            case FOREIGN -> orphans.addValue(value, place.label(), true);
             default -> partOf(stemOf(value)).add(value, sort == Column.Sort.KEY ? "row" : "use", place.label(), isOwn);
+        }
+        if (sort == Column.Sort.POSSIBLE_KEY) {
+            orphans.addValue(value, place.label(), false);
         }
         tick("rows");
     }
@@ -213,9 +236,10 @@ public final class Report {
         }
         if (isUsed && facts.size != null) {
             count("used", facts.size);
+            orphans.addUsed(key);
         }
-        if (!facts.isQueued && (facts.copySize != null || facts.isOld && !isUsed)) {
-            strays.add(key);
+        if (!facts.isQueued && facts.copySize != null) {
+            orphans.addCopy(key, facts.copySize);
         }
         String use = reason == null ? "in use" : "in use by " + reason;
         if (facts.copySize != null) {
@@ -225,12 +249,10 @@ public final class Report {
             String end = site.hasQuarantine() ? "quarantined" : "deleted";
             tell("queued", key, facts.size, isUsed ? "would be kept: " + use : "would be " + end);
         } else if (!isUsed) {
-            tell("orphan", key, facts.size, facts.isOld ? "older than the delay" : "newer than the delay");
+            orphans.add(key, facts.size, facts.isOld);
         }
         if (facts.hasRow && facts.size == null && facts.copySize == null) {
-            if (unlisted.size() < Site.PAGE) {
-                unlisted.add(baseOf(key));
-            }
+            orphans.addValue(key, facts.column, true);
             if (isMissing(key)) {
                 tell("missing", key, null, use);
             }
@@ -255,37 +277,18 @@ public final class Report {
                 throw new LeaseException(Say.ORPHANS_NAMED.of(label));
             }
         });
-        if (countOf("used") == 0 || countOf("missing") > countOf("used") || unlisted.size() == Site.PAGE) {
+        if (countOf("used") == 0 || countOf("missing") > countOf("used")) {
             throw new LeaseException(Say.STORE_DIFFERS.of(countOf("used"), countOf("missing")));
         }
     }
 
-    private void queue(String prefix, Set<String> mentioned) throws Exception {
-        List<String> keys = new ArrayList<>();
-        strays.read(row -> {
-            String key = row[0];
-            String doubt = mentioned.contains(key) ? "an undeclared column names it"
-                    : unlisted.contains(baseOf(key)) ? "a row may name it in another spelling"
-                    : OutboxTable.isKey(key) ? null : "the outbox cannot hold its key";
-            if (key.startsWith(prefix) && doubt != null) {
-                tell("skipped", key, null, doubt);
-            } else if (key.startsWith(prefix) && keys.add(key) && keys.size() == OutboxTable.KEYS_PER_CALL) {
-                enqueue(keys);
-            }
-        });
-        enqueue(keys);
-        out.accept(new Finding("total", "newly queued", null, String.valueOf(countOf("newly queued"))));
-    }
-
-    private void enqueue(List<String> keys) throws Exception {
-        site.database().inTransaction(connection -> site.outbox().enqueueAll(connection, keys, null, delay));
-        counts.merge("newly queued", (long) keys.size(), Long::sum);
-        keys.clear();
-    }
-
     private void tell(String type, String key, Long size, String detail) {
-        count(type, size);
-        out.accept(new Finding(type, key, size, detail));
+        tell(new Finding(type, key, size, detail));
+    }
+
+    private void tell(Finding finding) {
+        count(finding.type(), finding.size());
+        out.accept(finding);
     }
 
     private long count(String type, Long size) {
@@ -295,10 +298,5 @@ public final class Report {
 
     private long countOf(String type) {
         return counts.getOrDefault(type, 0L);
-    }
-
-    private static String baseOf(String key) {
-        return Normalizer.normalize(key.substring(key.lastIndexOf('/') + 1), Normalizer.Form.NFC)
-                .toLowerCase(Locale.ROOT);
     }
 }

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import leasehold.Finding;
 import leasehold.TooLateException;
@@ -24,30 +25,35 @@ public final class Restore {
         }
         List<String> page = new ArrayList<>();
         try (Spool keys = new Spool()) {
-            site.list(Quarantine.FOLDER, copy -> keys.add(copy.key().substring(Quarantine.FOLDER.length())));
+            site.list(Quarantine.FOLDER,
+                    copy -> Optional.ofNullable(Quarantine.originalOf(copy.key())).ifPresent(keys::add),
+                    (folder, error) -> findings.add(new Finding("failed", folder, null,
+                            Say.FOLDER_UNREADABLE.of(error))));
             keys.read(row -> {
                 if (page.add(row[0]) && page.size() == Site.PAGE) {
-                    restoreUsed(page);
+                    ifUsed(page);
+                    page.clear();
                 }
             });
         }
-        restoreUsed(page);
-        return findings;
+        return ifUsed(page);
     }
 
-    private void restoreUsed(List<String> page) throws Exception {
+    /** Returns all findings so far. */
+    List<Finding> ifUsed(List<String> page) throws Exception {
         for (Map.Entry<String, String> used : new TreeMap<>(site.check().findUsed(page)).entrySet()) {
             if (!site.store().exists(used.getKey())) {
                 findings.add(restore(used.getKey(), used.getValue()));
             }
         }
-        page.clear();
+        return findings;
     }
 
     /** The key's lock keeps a purge away meanwhile. */
     private Finding restore(String key, String reason) throws InterruptedException {
         try {
-            if (!site.store().exists(Quarantine.FOLDER + key)) {
+            List<String> copies = site.quarantine().copiesOf(key);
+            if (copies.isEmpty()) {
                 return new Finding("failed", key, null, "it is not in the quarantine");
             }
             if (site.store().exists(key)) {
@@ -56,7 +62,7 @@ public final class Restore {
             site.database().inTransaction(connection -> {
                 site.outbox().reference(connection, key);
                 site.outbox().table().remember(connection, site.kind(), List.of(key), "restored", reason);
-                site.store().move(Quarantine.FOLDER + key, key);
+                site.quarantine().bringBack(key, copies);
             });
             return new Finding("restored", key, null, reason == null ? "in use" : reason);
         } catch (TooLateException late) {

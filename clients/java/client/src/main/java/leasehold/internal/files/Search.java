@@ -74,7 +74,7 @@ final class Search {
         }
 
         void run(Consumer<Finding> out) throws Exception {
-            String sql = "SELECT " + place.value() + " FROM " + place.table() + " LIMIT " + (ROWS_MAX + 1);
+            String sql = "SELECT " + place.text() + " FROM " + place.table() + " LIMIT " + (ROWS_MAX + 1);
             try {
                 site.database().inTransaction(connection -> Rows.each(connection, sql, this::read));
             } catch (SQLException error) {

@@ -2,8 +2,10 @@ package leasehold.internal.files;
 
 import java.io.UncheckedIOException;
 import java.sql.Connection;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import leasehold.Handler;
 import leasehold.LeaseException;
@@ -11,9 +13,9 @@ import leasehold.Outbox;
 import leasehold.Store;
 import leasehold.internal.text.Say;
 
-/** A Deleter's parts, for its report and its restore. */
-public record Site(String kind, Outbox outbox, Store store, Database database, Check check, Declared declared,
-        boolean hasQuarantine) {
+/** A Deleter's parts, for its report, its restore and its erasure. */
+public record Site(String kind, Outbox outbox, Store store, Quarantine quarantine, Database database, Check check,
+        Declared declared, boolean hasQuarantine) implements Proof.Evidence {
     /** The most keys that are in memory for the search, or for a restore's pass over the columns. */
     static final int PAGE = 100_000;
 
@@ -29,9 +31,30 @@ public record Site(String kind, Outbox outbox, Store store, Database database, C
         Map<String, String> findUsed(List<String> keys) throws Exception;
     }
 
-    void list(String folder, Consumer<Store.Listed> each) throws InterruptedException {
+    @Override
+    public List<String> sample() throws Exception {
+        List<String> keys = new ArrayList<>();
+        for (Column column : declared.columns()) {
+            database.inTransaction(connection -> keys.addAll(column.sample(connection, declared.scope())));
+        }
+        return keys;
+    }
+
+    @Override
+    public boolean haveBegun(List<String> keys) throws Exception {
+        boolean[] answer = new boolean[1];
+        database.inTransaction(connection -> answer[0] = outbox.table().haveBegun(connection, kind, keys));
+        return answer[0];
+    }
+
+    void list(String folder, Consumer<Store.Listed> each, BiConsumer<String, Exception> skip)
+            throws InterruptedException {
         try {
-            store.list(folder, each);
+            if (store instanceof Folder own) {
+                own.list(folder, each, skip);
+            } else {
+                store.list(folder, each);
+            }
         } catch (InterruptedException | UncheckedIOException own) {
             throw own;
         } catch (Exception error) {

@@ -14,7 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.StandardOpenOption;
 import leasehold.Handler;
 
-/** Rows of text in a temporary file. All are added, and then read once. */
+/** Rows of text in a temporary file. All are added, and then read any number of times. */
 final class Spool implements Closeable {
     private final FileChannel file = FileChannel.open(Files.createTempFile("leasehold", null), StandardOpenOption.READ,
             StandardOpenOption.WRITE, StandardOpenOption.DELETE_ON_CLOSE);
@@ -40,7 +40,7 @@ final class Spool implements Closeable {
     void read(Handler<String[], Exception> each) throws Exception {
         out.flush();
         var in = new DataInputStream(new BufferedInputStream(Channels.newInputStream(file.position(0))));
-        for (; rows > 0; rows--) {
+        for (long left = rows; left > 0; left--) {
             String[] row = new String[in.readByte()];
             for (int i = 0; i < row.length; i++) {
                 row[i] = new String(in.readNBytes(in.readInt()), StandardCharsets.UTF_8);

@@ -43,6 +43,15 @@ public class OutboxTable {
             + "due_at = IF(is_sent, due_at, VALUES(due_at)), next_payload = IF(is_sent, VALUES(payload), NULL), "
             + "next_due_at = IF(is_sent, VALUES(due_at), NULL)";
 
+    /** A reference makes a purge a check that is due now, so it is among the last rows to become due, or was sent. */
+    private static final String WANTED_BACK = """
+        SELECT i.name FROM (
+          (SELECT name, payload, has_begun FROM %1$s WHERE kind = ? AND %3$s AND due_at <= %5$s
+            ORDER BY due_at DESC LIMIT 2000)
+          UNION ALL SELECT name, payload, has_begun FROM %1$s WHERE kind = ? AND %4$s) i
+         WHERE i.payload IS NULL AND NOT i.has_begun
+           AND (SELECT f.fate FROM %2$s f WHERE f.kind = ? AND f.name = i.name) = 'quarantined' LIMIT 1000""";
+
     public static boolean isKey(String key) {
         try {
             return !Wire.checkName(key, Wire.NAME_BYTES).startsWith("~bundle/");
@@ -154,8 +163,8 @@ public class OutboxTable {
 
     /** Passes on the key of each of the kind's rows. */
     public void keys(Connection connection, String kind, Consumer<String> each) throws SQLException {
-        if (!isInstalled(connection)) {
-            throw new LeaseException(Say.NO_OUTBOX.of());
+        if (!isInstalled(connection)) { // a report comes before the set-up
+            return;
         }
         String source = Dialect.of(connection) == Dialect.POSTGRESQL ? "name FROM lease_outbox.item"
                 : "CONVERT(name USING utf8mb4) FROM leasehold_outbox";
@@ -163,6 +172,27 @@ public class OutboxTable {
             each.accept(key);
             return true;
         }, kind);
+    }
+
+    public boolean haveBegun(Connection connection, String kind, List<String> keys) throws SQLException {
+        boolean isMysql = Dialect.of(connection) == Dialect.MYSQL;
+        String sql = "SELECT 1 FROM " + (isMysql ? "leasehold_outbox" : "lease_outbox.item")
+                + " WHERE kind = ? AND name = ? AND NOT has_begun";
+        for (String key : keys) {
+            if (!firsts(connection, sql, kind, isMysql ? Wire.utf8(key) : key).isEmpty()) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Quarantined files whose check is due. It reads a bounded number of rows, however many wait. */
+    public List<String> wantedBack(Connection connection, String kind) throws SQLException {
+        return firsts(connection, Dialect.of(connection) == Dialect.MYSQL
+                ? WANTED_BACK.formatted("leasehold_outbox FORCE INDEX (by_time)", "leasehold_fate", "is_sent = 0",
+                        "is_sent = 1", "UTC_TIMESTAMP(6)")
+                : WANTED_BACK.formatted("lease_outbox.item", "lease_outbox.fate", "serial IS NULL",
+                        "serial IS NOT NULL", "now()"), kind, kind, kind);
     }
 
     /** Returns the keys that this database has sent. It must be the transaction's first statement. */

@@ -1,0 +1,53 @@
+package leasehold.internal.files;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import leasehold.Finding;
+import leasehold.internal.link.Link;
+
+/**
+ * Lets a busy worker restore the files that are wanted back, which would otherwise wait for all the deletions that were
+ * due before them. An idle worker gets their items at once.
+ */
+public final class Lookout {
+    private static final long LOOK_MS = 2000;
+    private static final long IDLE_MS = 10_000;
+
+    private long askedAt = -IDLE_MS;
+    private long dueAt;
+
+    public synchronized boolean isDue() {
+        long now = Link.now();
+        boolean wasIdle = now - askedAt >= IDLE_MS;
+        boolean isDue = now >= dueAt;
+        askedAt = now;
+        if (wasIdle || isDue) {
+            dueAt = now + LOOK_MS;
+        }
+        return isDue && !wasIdle;
+    }
+
+    /** Returns how many are back. The looks take at most a twentieth of one thread's time. */
+    public long restore(Site site, List<String> ownKeys) throws InterruptedException {
+        long began = Link.now();
+        List<String> wanted = new ArrayList<>();
+        try {
+            site.database().inTransaction(one -> wanted.addAll(site.outbox().table().wantedBack(one, site.kind())));
+            wanted.removeAll(Set.copyOf(ownKeys));
+            List<Finding> findings = new Restore(site).ifUsed(wanted);
+            findings.forEach(one -> Link.LOG.info("{}/{} ahead of its turn: {}: {}", site.kind(), one.subject(),
+                    one.type(), one.detail()));
+            return findings.stream().filter(one -> one.type().equals("restored")).count();
+        } catch (InterruptedException interrupt) {
+            throw interrupt;
+        } catch (Exception error) {
+            Link.LOG.warn("{}: files that are wanted back wait for their turn: {}", site.kind(), error.toString());
+            return 0;
+        } finally {
+            synchronized (this) {
+                dueAt = Link.now() + Math.max(LOOK_MS, 20 * (Link.now() - began));
+            }
+        }
+    }
+}

@@ -1,0 +1,36 @@
+"""The key function for columns that hold URLs. The rules are in tests/clients/rules/urls.txt."""
+
+import re
+from collections.abc import Callable
+
+from .. import _say as say
+from .mentions import from_url
+
+_URL = re.compile(r"(?:(?:[a-zA-Z][a-zA-Z0-9+.-]*:)?//([^/?#]*))?([^?#]*)")
+
+
+def url_key(base: str, *more: str) -> Callable[[str], str | None]:
+    """A `key` for a `Column` of URLs. A base is what comes before the key, such as "https://cdn.example/media/".
+
+    Give every base that your rows have ever had; one without a host matches any host. The scheme, the query and the
+    fragment are ignored, and the rest is decoded. A value that has no host and no leading slash is a key already.
+    """
+    bases = [(host, f"{path.rstrip('/')}/") for host, path in map(_parts_of, (base, *more))]
+    if not all(path.startswith("/") for _, path in bases):
+        raise ValueError(say.URL_BASE_INVALID(", ".join((base, *more))))
+    bases.sort(key=lambda one: -len(one[1]))
+
+    def key_of(value: str) -> str | None:
+        host, path = _parts_of(value)
+        if not (host or path.startswith("/")):
+            return value
+        ours = (start for known, start in bases if path.startswith(start) and (not (host and known) or host == known))
+        return next((path.removeprefix(start) or None for start in ours), None)
+
+    return key_of
+
+
+def _parts_of(url: str) -> tuple[str, str]:
+    found = _URL.match(url.strip())
+    assert found
+    return (found[1] or "").lower(), from_url(found[2])

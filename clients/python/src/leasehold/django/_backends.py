@@ -1,0 +1,256 @@
+"""A `Store` for each sort of Django storage. None of the cloud libraries is imported, because they are optional."""
+
+import contextlib
+import json
+import shutil
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from django.core.files import File
+from django.core.files.base import ContentFile
+from django.core.files.storage import FileSystemStorage
+
+from .._files.quarantine import original_of
+from .._files.store import FolderStore, Listed, Store
+from . import _files
+
+_ACCESS = "leasehold-access"
+"""In the metadata of a quarantined object: who could read it before."""
+_IN_MEMORY = 8 << 20
+
+
+def store_of(storage: Any) -> Store:
+    if isinstance(storage, _files.Several):
+        return _Union(list(map(store_of, storage.members)))
+    if isinstance(storage, FileSystemStorage):
+        return _Folder(storage)
+    if hasattr(storage, "azure_container"):
+        return _Azure(storage)
+    bucket = getattr(storage, "bucket", None)
+    return (_S3 if hasattr(bucket, "Object") else _Google if hasattr(bucket, "get_blob") else _Any)(storage)
+
+
+class _Folder(FolderStore):
+    def __init__(self, storage: Any) -> None:
+        super().__init__(storage.location)
+        self._storage = storage
+
+    def delete(self, key: str) -> None:
+        self._storage.delete(key)
+        self._prune(key)
+
+    def _path(self, key: str) -> Path:
+        return Path(self._storage.path(key))
+
+
+class _Union(Store):
+    """The storages among which a field picks by row. One of them gets its folder only with its first file."""
+
+    def __init__(self, members: list[Store]) -> None:
+        self._members = [one for one in members if not one._is_blank("")] or members
+
+    def delete(self, key: str) -> None:
+        for one in self._members:
+            one.delete(key)
+
+    def exists(self, key: str) -> bool:
+        return any(one.exists(key) for one in self._members)
+
+    def move(self, source: str, target: str) -> None:
+        for one in self._members:
+            if one.exists(source):
+                one.move(source, target)
+
+    def objects(self, folder: str) -> Iterator[Listed]:
+        return (listed for one in self._members for listed in one.objects(folder))
+
+    def put_probe(self, key: str) -> None:
+        for one in self._members:
+            one.put_probe(key)
+
+    def _volume(self, prefix: str) -> object:
+        return [one._volume(prefix) for one in self._members]
+
+    def _is_blank(self, prefix: str) -> bool:
+        return all(one._is_blank(prefix) for one in self._members)
+
+
+class _Any(Store):
+    """With the methods of every Storage, a move is a download and an upload."""
+
+    def __init__(self, storage: Any) -> None:
+        self._storage = storage
+
+    def delete(self, key: str) -> None:
+        self._storage.delete(key)
+
+    def exists(self, key: str) -> bool:
+        return bool(self._storage.exists(key))
+
+    def move(self, source: str, target: str) -> None:
+        """The download comes first: if another worker has finished the same move, the target is the only copy."""
+        with tempfile.SpooledTemporaryFile(_IN_MEMORY) as content:
+            with self._storage.open(source) as original:
+                shutil.copyfileobj(original, content)
+            if self.exists(target):
+                self.delete(target)
+            content.seek(0)
+            self._save(target, File(content, target))
+        self.delete(source)
+
+    def put_probe(self, key: str) -> None:
+        self._save(key, ContentFile(b"A test of Leasehold's quarantine."))
+
+    def objects(self, folder: str) -> Iterator[Listed]:
+        folders = [folder]
+        while folders:
+            inner, names = self._listdir(prefix := folders.pop())
+            folders += [f"{prefix}{name}/" for name in inner]
+            for name in (prefix + name for name in names if name):
+                yield name, self._storage.size(name), self._storage.get_modified_time(name)
+
+    def _listdir(self, folder: str) -> Any:
+        """Each storage has its own error for a missing folder."""
+        try:
+            return self._storage.listdir(folder)
+        except NotImplementedError:
+            raise
+        except Exception:
+            if not folder or self._storage.exists(folder.rstrip("/")):
+                raise
+            return [], []
+
+    def _save(self, name: str, content: Any) -> None:
+        if (saved := self._storage.save(name, content)) != name:
+            self.delete(saved)
+            raise OSError(f"the storage has renamed {name} to {saved}, so it cannot have a quarantine")
+
+    @property
+    def _root(self) -> str:
+        return f"{self._storage.location.strip('/')}/".lstrip("/")
+
+    def _named(self, found: Iterator[Listed]) -> Iterator[Listed]:
+        """A bucket's listing, without the markers of folders."""
+        return ((key.removeprefix(self._root), size, changed) for key, size, changed in found if key[-1] != "/")
+
+
+class _Azure(_Any):
+    """The AzureStorage of django-storages. Access belongs to the container, and `listdir` knows no folders."""
+
+    def exists(self, key: str) -> bool:
+        """Some versions of the three storages deny every file if they may overwrite it."""
+        return bool(self._storage.client.get_blob_client(self._root + key).exists())
+
+    def objects(self, folder: str) -> Iterator[Listed]:
+        blobs = self._storage.client.list_blobs(name_starts_with=self._root + folder, include=["metadata"])
+        files = (one for one in blobs if "hdi_isfolder" not in (getattr(one, "metadata", None) or ()))
+        return self._named((one.name, one.size, one.last_modified) for one in files)
+
+
+class _Google(_Any):
+    """The GoogleCloudStorage of django-storages. The server copies, and gives the copy its ACL in the same call."""
+
+    _KEPT = "cacheControl contentDisposition contentEncoding contentLanguage contentType storageClass".split()
+
+    def exists(self, key: str) -> bool:
+        return self._storage.bucket.get_blob(self._root + key) is not None
+
+    def move(self, source: str, target: str) -> None:
+        if (old := self._storage.bucket.get_blob(self._root + source)) is None:
+            raise FileNotFoundError(source)
+        key_name = old.kms_key_name and old.kms_key_name.partition("/cryptoKeyVersions/")[0]
+        new, metadata = self._storage.bucket.blob(self._root + target, kms_key_name=key_name), old.metadata or {}
+        acl = json.loads(metadata.pop(_ACCESS, "null")) or self._acl_of(old)
+        if acl and original_of(target):
+            metadata[_ACCESS] = json.dumps(acl)
+            acl = [one for one in acl if one["entity"] not in ("allUsers", "allAuthenticatedUsers")]
+        new._properties.update({name: old._properties[name] for name in self._KEPT if name in old._properties})
+        new._properties.update({"metadata": metadata} | ({"acl": acl} if acl else {}))
+        token = new.rewrite(old)[0]
+        while token:
+            token = new.rewrite(old, token=token)[0]
+        self.delete(source)
+
+    def objects(self, folder: str) -> Iterator[Listed]:
+        blobs = self._storage.bucket.list_blobs(prefix=self._root + folder)
+        return self._named((one.name, one.size, one.updated) for one in blobs)
+
+    def _acl_of(self, blob: Any) -> list[dict[str, str]]:
+        """Empty if the bucket has uniform access, or the worker may not read ACLs."""
+        try:
+            return sorted(blob.acl, key=str)
+        except Exception as error:
+            if getattr(error, "code", None) not in (400, 403):
+                raise
+            return []
+
+
+class _S3(_Any):
+    """The S3Storage of django-storages. The server copies. In the quarantine, only the owner can read an object."""
+
+    _KEPT = """CacheControl ContentDisposition ContentEncoding ContentLanguage ContentType Expires SSEKMSKeyId
+        ServerSideEncryption StorageClass WebsiteRedirectLocation""".split()
+    _GRANTS = {"READ": "Read", "READ_ACP": "ReadACP", "WRITE_ACP": "WriteACP", "FULL_CONTROL": "FullControl"}
+    _EVERYONE = 'uri="http://acs.amazonaws.com/groups/global/AllUsers"'
+
+    def exists(self, key: str) -> bool:
+        with self._ignoring(404):
+            self._object(key).load()
+            return True
+        return False
+
+    def move(self, source: str, target: str) -> None:
+        (old := self._object(source)).load()
+        metadata = {name.lower(): value for name, value in old.metadata.items()}
+        saved = metadata.pop(_ACCESS, None)
+        options = {name: value for name in self._KEPT if (value := old.meta.data.get(name))}
+        if not original_of(target):
+            options |= json.loads(saved) if saved else self._usual_access(target)
+        elif saved := saved or self._access_of(old):
+            metadata[_ACCESS] = saved
+        place = {"Bucket": old.bucket_name, "Key": old.key}
+        self._object(target).copy_from(CopySource=place, Metadata=metadata, MetadataDirective="REPLACE", **options)
+        self.delete(source)
+
+    def objects(self, folder: str) -> Iterator[Listed]:
+        found = self._storage.bucket.objects.filter(Prefix=self._root + folder)
+        return self._named((one.key, one.size, one.last_modified) for one in found)
+
+    def _access_of(self, one: Any) -> str | None:
+        """The options of a copy that give it this object's ACL, in JSON. None if the store does not tell."""
+        with self._ignoring(400, 403, 405, 501):
+            acl, grants = one.Acl(), dict[str, list[str]]()
+            for grant in (grant for grant in acl.grants if grant["Permission"] in self._GRANTS):
+                to = grant["Grantee"]
+                grantee = f'uri="{to["URI"]}"' if "URI" in to else f'id="{to.get("ID", "")}"'
+                grants.setdefault(f"Grant{self._GRANTS[grant['Permission']]}", []).append(grantee)
+            owner = f'id="{(acl.owner or {}).get("ID", "")}"'
+            others = {name: rest for name, to in grants.items() if (rest := [one for one in to if one != owner])}
+            if others == {"GrantRead": [self._EVERYONE]}:
+                return json.dumps({"ACL": "public-read"})
+            return json.dumps({name: ", ".join(to) for name, to in grants.items()} if others else {})
+        return None
+
+    def _usual_access(self, name: str) -> dict[str, str]:
+        """For an object whose ACL was not recorded. It stays private unless all storages that may own it agree."""
+        owners = (one for field in _files.all_fields() for one in _files.members_of(_files.storage_in(field)))
+        acls = {
+            one.get_object_parameters(theirs).get("ACL", one.default_acl)
+            for one in (self._storage, *owners)
+            if hasattr(one, "get_object_parameters")
+            for theirs in _files.names_in(one, self._storage, [name])
+        }
+        return {"ACL": acl} if len(acls) == 1 and (acl := acls.pop()) else {}
+
+    @contextlib.contextmanager
+    def _ignoring(self, *statuses: int) -> Iterator[None]:
+        try:
+            yield
+        except self._storage.bucket.meta.client.exceptions.ClientError as error:
+            if error.response["ResponseMetadata"]["HTTPStatusCode"] not in statuses:
+                raise
+
+    def _object(self, name: str) -> Any:
+        return self._storage.bucket.Object(self._root + name)

@@ -1,0 +1,156 @@
+"""A model in a cloud's storage, for test_cloud_storages.py. The emulator is at ADDRESS."""
+
+import io
+import os
+import unittest
+import urllib.error
+import urllib.request
+from unittest import mock
+
+import django
+from django.conf import settings
+from django.core.files.base import ContentFile
+from django.core.files.storage import default_storage, storages
+from django.core.management import CommandError, call_command
+from django.db import connection, models
+from google.auth.credentials import AnonymousCredentials
+
+import leasehold.testing
+
+CLOUD, ADDRESS = os.environ["CLOUD"], os.environ["ADDRESS"]
+AZURE = f"DefaultEndpointsProtocol=http;AccountName=shop;AccountKey=c2VjcmV0;BlobEndpoint={ADDRESS}/shop"
+BACKEND, OPTIONS = {
+    "s3": ("s3.S3Storage", {"endpoint_url": ADDRESS, "access_key": "x", "secret_key": "x", "region_name": "us-east-1"}),
+    "google": ("gcloud.GoogleCloudStorage", {"credentials": AnonymousCredentials(), "project_id": "shop"}),
+    "azure": ("azure_storage.AzureStorage", {"connection_string": AZURE}),
+}[CLOUD]
+OPTIONS |= {"azure_container" if CLOUD == "azure" else "bucket_name": "files", "location": "media"}
+ACLS = {"default": "public-read", "private": "private"}
+settings.configure(
+    DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "file:clouds?mode=memory&cache=shared"}},
+    INSTALLED_APPS=["leasehold.django", "__main__"],
+    LEASEHOLD_FILES_QUARANTINE=86400,
+    DEFAULT_AUTO_FIELD="django.db.models.BigAutoField",
+    STORAGES={
+        name: {
+            "BACKEND": f"storages.backends.{BACKEND}",
+            "OPTIONS": OPTIONS | ({"default_acl": acl} if CLOUD == "s3" else {}),
+        }
+        for name, acl in ACLS.items()
+    },
+)
+django.setup()
+NAME = "documents/계약서 1+1.pdf"
+on_s3 = unittest.skipUnless(CLOUD == "s3", "only this emulator refuses a stranger")
+
+
+@leasehold.django.register
+class Member(models.Model):
+    avatar = models.FileField(blank=True)
+    passport = models.FileField(blank=True, storage=storages["private"])
+
+
+def stored():
+    return sorted(key.partition(":")[2] for key, _, _ in leasehold.django.deleter()._store.objects(""))
+
+
+def command(*words):
+    call_command(*words, stdout=(out := io.StringIO()))
+    return [line.split("\t")[:2] for line in out.getvalue().splitlines() if not line.startswith(("total", "folder"))]
+
+
+def is_public(name):
+    try:
+        return urllib.request.urlopen(f"{ADDRESS}/files/media/{urllib.parse.quote(name)}").status == 200
+    except urllib.error.HTTPError:
+        return False
+
+
+class Files(unittest.TestCase):
+    def setUp(self):
+        self.kit = self.enterContext(leasehold.testing.Kit())
+        connection.cursor().execute(f"DELETE FROM {Member._meta.db_table}")
+        for name in stored():
+            default_storage.delete(name)
+
+    def work(self):
+        self.kit.work("files", handler := leasehold.django.deleter(), batches=True)
+        return handler.counts
+
+    def drop(self, name, field="avatar"):
+        storage = Member._meta.get_field(field).storage
+        Member.objects.create(**{field: storage.save(name, ContentFile(b"text"))}).delete()
+
+    def test_a_file_is_hidden_restored_and_purged(self):
+        self.drop(NAME), self.drop("other.png"), default_storage.save(".quarantine/old.png", ContentFile(b"old"))
+        self.assertEqual(self.work(), {"quarantined": 2})
+        self.assertRegex(stored()[1], r"^\.quarantine/~/documents/계약서 1\+1.pdf/[0-9a-f]{32}$")
+        self.assertEqual([line[0] for line in command("report_files")], ["quarantined"] * 3)
+        with mock.patch.object(settings, "LEASEHOLD_FILES_KEEP", ["documents/*", "old.png"], create=True):
+            self.assertEqual([line[0] for line in command("restore_files")], ["restored"] * 2)
+        self.assertEqual((self.work()["deleted"], stored()), (1, [NAME, "old.png"]))
+        self.assertEqual([default_storage.open(name).read() for name in stored()], [b"text", b"old"])
+
+    def test_the_probe_passes_and_a_file_is_erased(self):
+        Member.objects.create(avatar=default_storage.save(NAME, ContentFile(b"text")))
+        deleter = leasehold.django.deleter()
+        with self.assertNoLogs("leasehold"):
+            deleter._proof.require("default:", [f"default:{NAME}"], list, bool)
+        self.assertEqual((stored(), deleter._steps._can_hide), ([NAME], {"default:": True}))
+        command("erase_files", f"default:{NAME}", "--actor", "ann", "--reason", "a test")
+        self.assertEqual(stored(), [])
+
+    @on_s3
+    def test_a_file_comes_back_with_its_access(self):
+        self.drop("face.png"), self.drop("passport.pdf", "passport")
+        self.assertEqual((self.work(), [is_public(name) for name in stored()]), ({"quarantined": 2}, [False, False]))
+        storages["private"].save(".quarantine/old.pdf", ContentFile(b"old"))
+        command("restore_files", "default:face.png", "default:passport.pdf", "default:old.pdf")
+        self.assertEqual([name for name in stored() if is_public(name)], ["face.png"])
+        face = default_storage.bucket.Object("media/face.png")
+        self.assertEqual((face.content_type, face.metadata), ("image/png", {}))
+
+    @on_s3
+    def test_an_archived_file_is_named_and_stops_no_other(self):
+        self.drop("a.png"), self.drop("b.png")
+        default_storage.bucket.put_object(Key="media/a.png", Body=b"text", StorageClass="DEEP_ARCHIVE")
+        with self.assertLogs("leasehold") as logged:
+            self.assertEqual(self.work(), {"quarantined": 1, "failed": 1})
+        self.assertIn("[file_archived]", "".join(logged.output))
+
+    @unittest.skipUnless(CLOUD == "azure", "it has its own tiers")
+    def test_an_archived_blob_stops_no_other_restore(self):
+        self.drop("a.png"), self.drop("b.png"), self.work()
+        default_storage.client.get_blob_client(f"media/{stored()[0]}").set_standard_blob_tier("Archive")
+        with self.assertRaises(CommandError):
+            call_command("restore_files", "default:a.png", "default:b.png", stdout=(out := io.StringIO()))
+        self.assertRegex(out.getvalue(), r"failed.*\[file_archived].*\nrestored")
+
+    @unittest.skipUnless(CLOUD == "google", "its emulator keeps no ACL, so this reads the requests")
+    def test_a_copy_gets_its_acl_in_the_same_call(self):
+        acl = [{"entity": "allUsers", "role": "READER"}, {"entity": "user-shop", "role": "OWNER"}]
+        self.drop("face.png")
+        link = default_storage.client._connection
+        with mock.patch.object(link, "api_request", wraps=link.api_request) as requests:
+            with mock.patch("leasehold.django._backends._Google._acl_of", return_value=acl):
+                self.work()
+            (copy,) = default_storage.bucket.list_blobs()
+            (sent,) = (call.kwargs["data"] for call in requests.call_args_list if "/rewriteTo/" in call.kwargs["path"])
+            copy.metadata = sent["metadata"]  # which the emulator ignores in a copy
+            copy.patch()
+            command("restore_files", "default:face.png")
+        copies = [call.kwargs["data"] for call in requests.call_args_list if "/rewriteTo/" in call.kwargs["path"]]
+        self.assertEqual(
+            [(one["acl"], one["contentType"]) for one in copies], [(acl[1:], "image/png"), (acl, "image/png")]
+        )
+
+
+if CLOUD == "azure":
+    default_storage.client.create_container()
+elif CLOUD == "google":
+    default_storage.client.create_bucket("files")
+else:
+    default_storage.bucket.create()
+with connection.schema_editor() as editor:
+    editor.create_model(Member)
+unittest.main()
