@@ -56,13 +56,16 @@ END //
 
 -- A transaction of its own, as is settle. The rows count only if the call succeeds. A LIMIT makes the server read a derived
 -- table first, so the outer statement touches only rows that are locked already.
+--
+-- Each repeat leaves an old index entry, which a count must pass until the server has purged it. So rows are repeated at most
+-- 1,000 times a second. While the window is full, the session counts it only every 5 s, and adds what it takes and settles.
 DROP PROCEDURE IF EXISTS leasehold_outbox_take //
 CREATE PROCEDURE leasehold_outbox_take(
   p_kind varchar(32) CHARSET ascii COLLATE ascii_bin, p_limit int, p_window int) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_now datetime(6) DEFAULT UTC_TIMESTAMP(6);
   DECLARE v_now_us bigint DEFAULT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', v_now);
-  DECLARE v_room int;
+  DECLARE v_room, v_sent, v_rest_us int;
   DECLARE v_due text DEFAULT CONCAT(' FROM leasehold_outbox FORCE INDEX (by_time) WHERE kind = ', QUOTE(p_kind),
                                     ' AND due_at <= ''', v_now, ''' AND is_sent = ');
   DECLARE v_join text DEFAULT CONCAT(' FOR UPDATE SKIP LOCKED) d STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY)',
@@ -70,19 +73,27 @@ BEGIN
   DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
   SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   START TRANSACTION;
-  SELECT GREATEST(LEAST(p_limit, p_window - COUNT(*)), 0) INTO v_room
-    FROM leasehold_outbox FORCE INDEX (by_time) WHERE kind = p_kind AND is_sent = 1;
+  IF @leasehold_full_kind = CAST(p_kind AS BINARY) AND v_now_us - @leasehold_full_at BETWEEN 0 AND 5000000 THEN
+    SET v_sent = GREATEST(@leasehold_full_sent, 0);
+  ELSE
+    SELECT COUNT(*) INTO v_sent FROM leasehold_outbox FORCE INDEX (by_time) WHERE kind = p_kind AND is_sent = 1;
+    IF v_sent >= GREATEST(p_window - 2 * p_limit, 2000) THEN
+      SET @leasehold_full_kind = CAST(p_kind AS BINARY), @leasehold_full_at = v_now_us, @leasehold_full_sent = v_sent;
+    END IF;
+  END IF;
+  SET v_room = GREATEST(LEAST(p_limit, p_window - v_sent), 0), v_rest_us = GREATEST(LEAST(v_sent, 20000) * 1000, 1000000);
   CALL leasehold_outbox_run(CONCAT(
     'SELECT name, serial, payload, refusal IS NOT NULL AS refused', v_due, '1 ORDER BY due_at LIMIT ', p_limit,
     ' FOR UPDATE SKIP LOCKED'));
   CALL leasehold_outbox_run(CONCAT(
     'UPDATE (SELECT name', v_due, '1 ORDER BY due_at LIMIT ', p_limit, v_join, 'o.due_at = TIMESTAMP ''', v_now,
-    ''' + INTERVAL LEAST(GREATEST((', v_now_us, ' - o.serial) DIV 4, 1000000), 60000000) MICROSECOND'));
+    ''' + INTERVAL LEAST(GREATEST((', v_now_us, ' - o.serial) DIV 4, ', v_rest_us, '), 60000000) MICROSECOND'));
   CALL leasehold_outbox_run(CONCAT(
     'UPDATE (SELECT name', v_due, '0 ORDER BY due_at LIMIT ', v_room, v_join, 'o.is_sent = true, o.serial = ', v_now_us,
-    ', o.due_at = ''', v_now + INTERVAL 1 SECOND, ''''));
+    ', o.due_at = ''', v_now + INTERVAL v_rest_us MICROSECOND, ''''));
+  SET @leasehold_full_sent = @leasehold_full_sent + IF(@leasehold_full_kind = CAST(p_kind AS BINARY), ROW_COUNT(), 0);
   SELECT name, serial, payload, 0 AS refused FROM leasehold_outbox FORCE INDEX (by_time)
-   WHERE kind = p_kind AND is_sent = 1 AND due_at = v_now + INTERVAL 1 SECOND AND serial = v_now_us;
+   WHERE kind = p_kind AND is_sent = 1 AND due_at = v_now + INTERVAL v_rest_us MICROSECOND AND serial = v_now_us;
   COMMIT;
 END //
 
@@ -112,6 +123,7 @@ BEGIN
   DECLARE v_join text DEFAULT CONCAT(
     ' LIMIT 1000000 FOR UPDATE /*!80000 OF x */ SKIP LOCKED) d STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY)',
     ' ON o.kind = ', QUOTE(p_kind), ' AND o.name = d.name');
+  DECLARE v_settled int;
   DECLARE v_is_done text DEFAULT
     '(a.ended = ''true'' AND x.next_due_at IS NULL AND (x.has_begun OR NOT a.not_begun <=> ''true''))';
   DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
@@ -119,7 +131,8 @@ BEGIN
   SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   START TRANSACTION;
   CALL leasehold_outbox_run(CONCAT('DELETE o FROM (SELECT x.name', v_answered, ' AND ', v_is_done, v_join));
-  IF ROW_COUNT() < JSON_LENGTH(p_answers) THEN
+  SET v_settled = ROW_COUNT();
+  IF v_settled < JSON_LENGTH(p_answers) THEN
     CALL leasehold_outbox_run(CONCAT(
       'UPDATE (SELECT x.name, a.ended = ''true'' AS ended, a.refusal, IF(x.next_due_at IS NULL, x.payload, x.next_payload) AS payload,',
       ' COALESCE(x.next_due_at, UTC_TIMESTAMP(6) + INTERVAL 1826250 DAY) AS due_at', v_answered, ' AND NOT ', v_is_done, v_join,
@@ -128,7 +141,9 @@ BEGIN
       ' o.serial = IF(d.ended, IF(INSTR(d.payload, ''"leasehold.purge"''), 0, NULL), o.serial),',
       ' o.has_begun = o.has_begun AND NOT d.ended, o.next_payload = IF(d.ended, NULL, o.next_payload),',
       ' o.next_due_at = IF(d.ended, NULL, o.next_due_at)'));
+    SET v_settled = v_settled + ROW_COUNT();
   END IF;
+  SET @leasehold_full_sent = @leasehold_full_sent - IF(@leasehold_full_kind = CAST(p_kind AS BINARY), v_settled, 0);
   COMMIT;
 END //
 

@@ -29,7 +29,7 @@ from fence_costs import fence_costs
 from guard import guard
 from line import line
 from mysql_costs import mysql_costs
-from file_costs import files
+from file_costs import files, outage
 from outbox_costs import outbox
 from ctl import ctl
 from rebuild_costs import rebuild
@@ -234,8 +234,8 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "bulk": bulk_costs.bulk, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs, "outbox": outbox, "files": files} | job_costs.PARTS | transfer_costs.PARTS
-BY_NAME = ("guard", "bulk", "mysql", "fence", "workers", "ctl", "runs", "outbox", "files", *job_costs.PARTS, *transfer_costs.PARTS)      # run only when asked for
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "bulk": bulk_costs.bulk, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs, "outbox": outbox, "files": files, "outage": outage} | job_costs.PARTS | transfer_costs.PARTS
+BY_NAME = ("guard", "bulk", "mysql", "fence", "workers", "ctl", "runs", "outbox", "files", "outage", *job_costs.PARTS, *transfer_costs.PARTS)      # run only when asked for
 
 
 def show(found):

@@ -1,4 +1,4 @@
-"""What a registered Django model costs, how its report grows, and keys that an outbox sends twice."""
+"""What a registered Django model costs, how its report grows, its deletions after an outage, and keys that an outbox sends twice."""
 
 import json
 import tempfile
@@ -6,7 +6,7 @@ from pathlib import Path
 
 from job_costs import PROGRAMS, django, servers, worst
 from outbox_costs import BUNDLED, items_s
-from outboxes import App
+from outboxes import App, forwarding
 from pool import Process, our_words
 from processes import run
 
@@ -17,8 +17,9 @@ def application(place, shop, store):
     """A function that calls a measure of jobs/files.py."""
     (*python, _), environment = django(shop)
 
-    def call(*words):
-        said = run([*python, PROGRAMS / "files.py", *map(str, words)], env=environment | {"STORE": store}, limit=3600)
+    def call(*words, **more):
+        command = [*python, PROGRAMS / "files.py", *map(str, words)]
+        said = run(command, env=environment | {"STORE": store} | more, limit=3600)
         return json.loads(said.splitlines()[-1])
 
     place.ctl("outbox", "install", "--app-database", shop.url)
@@ -50,6 +51,19 @@ def sent_again(bench, place):
         items_s(place, app, "warm", bench.sizes.few)
         first, again = (items_s(place, app, "twice", bench.sizes.items) for _ in range(2))
     return "outbox_again_vs_first", again / first, f"{again:.1f} s against {first:.1f}"
+
+
+def outage(bench):
+    """The kind has the settings that a set-up file gives it."""
+    cases, settings = {}, ["--mode", "pool", "--attempts", "25", "--brake-after", "10", "--bundle", "100"]
+    with servers(bench) as (place, new_shops):
+        for server, create in new_shops.items():
+            place.ctl("kind", "add", kind := f"files-{server.lower()}", *settings)
+            call = application(place, shop := create(), bench.folder)
+            with forwarding(place, shop.url):
+                before, after = call("outage", bench.sizes.items // 5, LEASE_FILES_KIND=kind, **place.environment())
+            cases[server] = after / before, f"{after:.1f} s against {before:.1f}"
+    yield worst("deletions_after_outage_vs_before", cases)
 
 
 def files(bench):

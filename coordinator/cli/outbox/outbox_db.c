@@ -111,7 +111,7 @@ bool outbox_db_select_waiting(struct app_db *db, const char *kind, const char *w
                               const struct app_reader *reader, struct error *error) {
     struct buf sql = BUF_INIT;
     buf_appendf(&sql, "SELECT %s FROM %s AND kind = $1 AND due_at %c '5000-01-01'", what,
-                app_db_dialect(db) == APP_MYSQL ? "leasehold_outbox WHERE is_sent = 0"
+                app_db_dialect(db) == APP_MYSQL ? "leasehold_outbox FORCE INDEX (by_time) WHERE is_sent = 0"
                                                 : "lease_outbox.item WHERE serial IS NULL",
                 is_aside ? '>' : '<');
     bool is_ok = app_db_query(db, buf_text(&sql), (const char *const[]){kind}, 1, reader, error);

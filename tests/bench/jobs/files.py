@@ -1,16 +1,21 @@
 """The Django application of file_costs.py. Its arguments name a measure, whose figures it prints as JSON."""
 
 import json
+import logging
 import os
 import resource
 import statistics
 import sys
+import tempfile
+import threading
 import time
+from pathlib import Path
 
 import django.conf
-from django.db import connection, models
+from django.db import connection, models, transaction
 from django.test.utils import CaptureQueriesContext
 
+import leasehold
 from leasehold.django import deleter, register
 
 django.conf.settings.configure(
@@ -61,6 +66,37 @@ def create(count):
         began = time.perf_counter()
         Registered.objects.bulk_create(Registered(file=f"documents/{number}.pdf") for number in range(count))
     return len(statements), time.perf_counter() - began
+
+
+def outage(count):
+    """The seconds from the first file's move to the last, without an outage and after one. A first round warms up."""
+    logging.disable(logging.WARNING)
+    kind, is_down, moved = os.environ["LEASE_FILES_KIND"], threading.Event(), []
+
+    class Store(leasehold.FolderStore):
+        def move(self, source, target):
+            if is_down.is_set():
+                raise OSError("the store is down")
+            super().move(source, target)
+            moved.extend([time.perf_counter()] * source.endswith(".pdf"))
+
+    def seconds(name, outage_s):
+        keys = [f"{name}-{number}.pdf" for number in range(count)]
+        for key in keys:
+            Path(folder, key).touch()
+        moved.clear()
+        (is_down.set if outage_s else is_down.clear)()
+        with transaction.atomic():
+            leasehold.Outbox(kind).enqueue_all(connection, keys)
+        time.sleep(outage_s), is_down.clear()
+        while len(moved) < count:
+            time.sleep(0.1)
+        return moved[-1] - moved[0]
+
+    with tempfile.TemporaryDirectory() as folder, leasehold.Client() as client:
+        columns = leasehold.Columns(f"{Registered._meta.db_table}.file")
+        client.worker(kind, leasehold.Deleter(columns, Store(folder), quarantine=86400), concurrency=4)
+        return [seconds("warm", 0), seconds("before", 0), seconds("after", 30)][1:]
 
 
 def report():

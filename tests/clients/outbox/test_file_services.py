@@ -174,6 +174,8 @@ def test_look_first_and_restore(request, framework, server):
         assert (verb, key) == ("restored", site.key_prefix + held[0])
         site.end_delays()
         assert site.objects().keys() == live | {held[0]}
+        assert [line[0] for line in site.run_page_command("erase")] == ["erased"]
+        assert "documents/kept" not in site.objects()
 
 
 def test_the_django_page_s_own_test(request):

@@ -237,6 +237,28 @@ def test_rows_that_the_application_has_locked__hold_up_no_others(app):
     assert app.keys() == sorted(keys)
 
 
+def test_take__with_a_full_window_examines_few_rows_and_repeats_seldom(app):
+    if not app.is_mysql:
+        pytest.skip("PostgreSQL counts in its index, and marks dead entries as it passes them")
+    one, keys = app.session(), [f"{number:05}" for number in range(12000)]
+    one.ask("enqueue_all", "files", keys, None, None), one.commit()
+
+    def examined():
+        return sum(int(count) for _, count in one.query("SHOW SESSION STATUS LIKE 'Handler_read%%'"))
+
+    one.call("take", "files", 8000, 8000)
+    costs = []
+    for _ in range(5):
+        ended = one.query("SELECT CONVERT(name USING utf8mb4), serial FROM leasehold_outbox WHERE is_sent LIMIT 50")
+        app.query("UPDATE leasehold_outbox SET due_at = '2999-01-01' WHERE is_sent"), one.commit()
+        one.call("settle", "files", json.dumps([{"name": name, "serial": at, "ended": True} for name, at in ended]))
+        before, ((began,),) = examined(), app.query("SELECT UTC_TIMESTAMP(6)")
+        assert len(one.call("take", "files", 100, 8000)) == 50
+        costs.append(examined() - before)
+        assert app.keys(f"is_sent AND due_at < '{began}' + INTERVAL 3 SECOND") == []
+    assert min(costs) < 2000 and app.query("SELECT count(*) FROM leasehold_outbox WHERE is_sent") == [(8000,)]
+
+
 def test_take__keeps_to_the_window_and_still_repeats(app):
     one = app.session()
     for key in "abcde":
