@@ -188,19 +188,69 @@ class Client:
     ) -> Outcome:
         """Does a job's work for a period exactly once, however often and on however many hosts it is called.
 
-        With a Calendar in place of a period's name, it settles each period that is owed, oldest first.
-        `work` gets a Chunk, writes in its transaction, and returns the position for the next call or DONE. The first
-        position is `start`. A dict of such functions is a sequence of steps. `reads` are the guarded resources; it
-        and `watch` may be functions of a Period. `output` has each table that the job fills: its period's column,
-        a condition on the period, or its foreign key to an earlier one. `keep` names rows that block a start-over.
-        `seal` names the output's payees and amounts, which `release` can then send.
-        If what it reads or `version` has changed after a failed attempt, it deletes the period's output first, or
-        calls `discard`. It waits until `ready` returns true and the job `after` has finished the same period, and
-        finishes only if `check` returns true. `totals` returns a dict of numbers for the published result. Those
-        functions get a Chunk too.
-        `exempt` names tables that chunks may read unprotected, or that starting over may leave as they are.
-        A step's `parts` run on threads, unless `dispatch` has other processes run them and waits for that.
-        `database` has the output, and also the guarded rows unless they are in `guard_database`.
+        The functions `work`, `ready`, `check`, `totals` and `discard` each get a Chunk. Durations are in seconds.
+
+        **The job and its work**
+
+        - `name`: the job's name, of at most 100 bytes and without a slash.
+        - `period`: a period's name, such as "2026-Q2", or a Calendar. With a Calendar, the call settles each period
+          that is owed, oldest first.
+        - `work`: writes in the chunk's transaction, and returns the position for the next call, or DONE. A dict of
+          names and such functions is a sequence of steps.
+        - `start`: the first position. The default is 0.
+        - `kind`: the kind of the job's runs. The default is "settlement".
+
+        **What the job reads**
+
+        - `reads`: the guarded resources, such as `contract/*`, or a function of a Period that returns them. Edits of
+          these rows are blocked while the job runs.
+        - `watch`: a query, a Watch or a list of them, whose results must not change. `watch` may also be a function of
+          a Period.
+        - `version`: a whole number, 0 by default. Raise the number with each change of your formula, or a half-paid
+          period is paid by two formulas.
+        - `exempt`: the tables that chunks may read unprotected, or that starting over may leave unchanged.
+
+        **What the job writes**
+
+        If the job's input or `version` has changed after a failed attempt, the job starts over. The job first deletes
+        the period's output, or calls `discard`.
+
+        - `output`: an entry for each table that the job fills. An entry is the period's column, such as
+          "payout.period", a condition on the period, or a foreign key to an earlier table.
+        - `discard`: replaces the deletion of the output when the job starts over. The function must delete the output,
+          and undo the job's other writes. A job with `after` never deletes its output by itself.
+        - `keep`: the output rows that block a start-over, such as "payout WHERE status = 'PAID'".
+        - `seal`: a Seal that names the output's payees and amounts. The method `release` can then send the amounts.
+
+        **When a period starts and finishes**
+
+        - `ready`: the period waits until this function returns true.
+        - `after`: the name of another job. The period waits until the other job has finished the same period.
+        - `check`: the period finishes only if this function returns true. A dict of names and functions gives several
+          checks.
+        - `allow_empty`: lets a period finish without output rows. By default, an empty period does not finish.
+        - `totals`: returns a dict of numbers for the published result.
+
+        **Parallel work**
+
+        - `parts`: the number of a step's parts, from 1 (the default) to 1,000. The parts run on threads. A job with
+          several steps gives a dict, such as `{"pay": 4}`.
+        - `dispatch`: gets a list of Parts, has other processes run the parts, and waits for them all.
+
+        **Databases**
+
+        - `database`: the database of the output: a Django alias, a SQLAlchemy engine or a function that opens a
+          connection. The default is the client's database, or else Django's default database.
+        - `guard_database`: the database of the guarded rows. The default is `database`.
+
+        **Time limits**
+
+        - `wait`: how long the call queues for the guarded rows. The default is 60.
+        - `ttl`: how long the lease lasts without a renewal, and so how long the rows stay frozen after a crash. The
+          default is 30.
+        - `timeout`: how long one chunk or one `dispatch` may take. The default is 3600.
+        - `expect_every`: the job is reported as overdue if no period finishes for this long. Use this option for
+          periods that you name yourself.
         """
         source, calendar = self._database_of_job(database), _calendar_of(period)
         steps, counts = steps_of(work, parts)
@@ -245,16 +295,36 @@ class Client:
     ) -> Outcome:
         """A job that enqueues a transfer for each payee that the job `after` has sealed. Call it on a timer.
 
-        Without `period`, it takes that job's calendar and kind. `first` then names a later period to begin with, if
-        the earlier ones were paid by other means. With `period`, the default kind is settlement.
+        A period waits until three things are true: the period is finished, every doubt about the period is dismissed,
+        and `approved` returns true. If the rows differ from the seal, the call raises Unsendable and enqueues nothing.
+        A period that is redone is released again, after a new approval.
 
-        `to` is the kind of the transfers, whose worker has a Sender. A period waits until it is finished, has no
-        doubt that is not dismissed, and `approved` returns true for its result. It raises Unsendable, and enqueues
-        nothing, if the rows differ from the seal. A period that is redone is released again, after a new approval.
+        **What is sent**
 
-        Without `approved`, it sends each period unapproved, and logs a warning. `approved=lambda _: True` says that
-        you want that. A period that has waited for its approval for `approve_within` seconds, by default seven days,
-        is reported as late.
+        - `name`: this job's own name, of at most 100 bytes and without a slash.
+        - `after`: the name of the job that has sealed the payees and amounts.
+        - `to`: the kind of the transfers. The worker of this kind has a Sender.
+
+        **Which periods**
+
+        - `period`: a period's name without a slash, or a Calendar. Without `period`, the release takes the calendar and
+          the kind of the job `after`.
+        - `first`: a later period to begin with, if the earlier periods were paid by other means. Passing both `first`
+          and `period` raises ValueError.
+        - `kind`: the kind of both jobs. With `period`, the default is "settlement".
+
+        **Approval**
+
+        - `approved`: gets the period's PeriodResult, and returns true if the period may be sent. Without `approved`,
+          the release sends each period unapproved, and logs a warning. If you want no approval, pass `lambda _: True`.
+        - `approve_within`: seconds or a timedelta, of at most 400 days. A period that has waited this long for approval
+          is reported as late. The default is seven days.
+
+        **Database and lease**
+
+        - `database`: the database of the sealed output. The default is the client's database, or else Django's default
+          database.
+        - `ttl`: the seconds for which the lease lasts without a renewal. The default is 30.
         """
         source = self._database_of_job(database)
         if period is None:

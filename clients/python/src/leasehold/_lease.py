@@ -20,7 +20,21 @@ from ._wire import Json, check_payload, fields, reason_of
 
 
 class Lease:
-    """A grant. Pass `fence` and `claim_id` to whatever you write to."""
+    """The right to work on one run or item, until the lease ends or expires.
+
+    A holder can be paused, lose the lease, and then still try to write. So pass `fence` and `claim_id` to whatever you
+    write to. For example, once a successor has written with fence 8, a gate rejects a write with fence 7. In a
+    database, use `gate` or `once`. In long work, call `check` between the steps.
+
+    - `kind`, `name`: identify the run or item.
+    - `holder`: the name of the holder that got this grant.
+    - `fence`: the fencing token, a number that increases with every grant.
+    - `claim_id`: identifies this grant, together with `fence`.
+    - `generation`: counts the uses of the name, from 1. A name that runs again gets a new generation.
+    - `attempt`: counts the tries at the generation's work, from 1.
+    - `payload`: the data of the start or the request, or an empty dict.
+    - `traceparent`: the grant's trace context, or None.
+    """
 
     kind: str
     name: str
