@@ -10,6 +10,10 @@ ROOT = Path(__file__).resolve().parents[2]
 INDEX = ROOT / "docs/README.md"
 ENTRY = re.compile(r"^( *)- \[([^\]]+)\]\(([^)#]+)\.md\)", re.M)
 LINK = re.compile(r"\[([^\]]+)\]\(([^):#\s]+)\)")
+FENCE = re.compile(r"(^```.*?^```$)", re.M | re.S)
+DRAWING = re.compile("[─│]")
+PARAGRAPH = re.compile(r"(?<=\n\n)(?!\d+\. |\* )[\w*`\[](?:[^\n]|\n(?![\n-]))*")
+BOLD = re.compile(r"\*\*(.+?)\*\*", re.S)
 JAVA_ARTIFACTS = ("leasehold-client", "leasehold-spring-boot-starter", "leasehold-test")
 PYTHON_PACKAGES = ("leasehold", "leasehold.django", "leasehold.testing")
 sys.path.insert(0, str(ROOT / "clients/python/src"))
@@ -26,6 +30,7 @@ include_patterns = [
 ]
 # Sphinx follows links into every folder that is not excluded, and the tests leave one to / under build.
 exclude_patterns = ["build*", "**/target", "**/node_modules", "**/.*"]
+myst_enable_extensions = ["attrs_block"]
 myst_heading_anchors = 4
 highlight_language = "text"
 smartquotes = False  # it would turn an option's two hyphens into a dash
@@ -79,12 +84,30 @@ def references() -> dict[str, str]:
     }
 
 
+def with_classes(text: str, is_manual: bool) -> str:
+    """Marks drawings and warnings for site.css."""
+
+    def mark_warning(paragraph: re.Match[str]) -> str:
+        """The manual sets a warning in bold. A few bold words are only a paragraph's label, unless they forbid."""
+        texts = BOLD.findall(paragraph[0])
+        warns = any(len(one.split()) > 5 or re.search(r"Never|not\b", one) for one in texts)
+        return "{.loss}\n" * warns + paragraph[0]
+
+    def mark(part: str) -> str:
+        if part.startswith("```"):
+            return "{.drawing}\n" * bool(DRAWING.search(part)) + part
+        return PARAGRAPH.sub(mark_warning, part) if is_manual else part
+
+    return "".join(map(mark, FENCE.split(text)))
+
+
 def adapt(_app: Any, page: str, source: list[str]) -> None:
     def without_folder(link: re.Match[str]) -> str:
         """GitHub lists a folder, and the site has no such page."""
         return link[1] if ((ROOT / page).parent / link[2]).is_dir() else link[0]
 
     text = LINK.sub(without_folder, source[0]).replace("```crontab\n", "```text\n")
+    text = with_classes(text, page.startswith("docs/") and page != "docs/reference/benchmarks")
     # The READMEs beside the code are reached by links alone. Every page of the manual must be in the sidebar.
     head = "" if page.startswith("docs/") else "---\norphan: true\n---\n"
     source[0] = head + text + references().get(page, "") + sidebar().get(page, "")

@@ -47,6 +47,14 @@ def test_sidebar__has_the_manual_in_a_readers_order(site, browser):
     assert browser.run("return document.documentElement.scrollWidth") <= NARROW[0]
 
 
+def test_warnings_stand_out_and_only_drawings_shrink(site, browser):
+    browser.open(f"{site}/docs/files/cleanup.html").shoot("files")
+    assert any("Do not let the public list" in one.text for one in browser.all("p.loss"))
+    sizes = {"►" in one.text: one.value_of_css_property("font-size") for one in browser.all(".highlight-text pre")}
+    assert float(sizes[True].removesuffix("px")) < float(sizes[False].removesuffix("px"))
+    assert "{." not in browser.find("article").text
+
+
 def test_search__finds_a_page_and_a_class(site, browser):
     for word, page in (("quarantine", "files/cleanup.html"), ("Calendar", "python-api.html#leasehold.Calendar")):
         browser.open(f"{site}/search.html?q={word}")
