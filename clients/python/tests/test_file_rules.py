@@ -89,6 +89,8 @@ class Flawed(leasehold.FolderStore):
         return self.refuse("no-list", NotImplementedError) or super().objects(folder)
 
     def move(self, source, target):
+        if target.startswith(".quarantine/~/"):
+            self.refuse("flat", FileNotFoundError)
         self.refuse("no-back" if source.startswith(".quarantine/") else "no-move"), super().move(source, target)
         if self.flaw == "copies":
             super().put_probe(source)

@@ -191,14 +191,14 @@ def test_a_worker_without_its_volume__waits(place, site, quarantine):
     site.put("volume/dropped", "volume/used"), site.use("used"), site.call("enqueue", "dropped")
     (site.path / "mount").mkdir()
     site.store = leasehold.FolderStore(site.path / "mount")
-    with working(place, site, deleter := site.deleter(quarantine=quarantine)):
+    with working(place, site, deleter := site.deleter(quarantine=quarantine, keep=["placeholder"])):
         eventually(lambda: "[wrong_store]" in reasons(place, site), 60)
         assert not deleter.counts and not any((site.path / "mount").iterdir())
         (site.path / "volume").replace(site.path / "mount")
         site.wait_for(*["dropped"] * bool(quarantine))
         assert not (site.path / "mount/dropped").exists()
 
-        site.app.query("DELETE FROM document"), (site.path / "mount").replace(site.path / "volume")
+        site.app.query("UPDATE document SET file = 'placeholder'"), (site.path / "mount").replace(site.path / "volume")
         site.call("enqueue", "used")
         eventually(lambda: "has nothing in it" in reasons(place, site), 60)
     assert sum(deleter.counts.values()) == 1

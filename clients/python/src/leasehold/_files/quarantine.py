@@ -62,13 +62,19 @@ class Quarantine:
         """It takes the place of an older copy, so that two workers with one key never delete each other's."""
         prefix, plain = self.store._prefix_of(key), self._place(QUARANTINE, key)
         new = f"{self._place(HIDDEN, key)}/{secrets.token_hex(16)}" if self._can_hide.get(prefix, True) else plain
-        self.store.move(key, target := min((one for one in copies if one != plain), default=new))
+        place = min((one for one in copies if one != plain), default=new)
+        try:
+            self.store.move(key, place)
+        except FileNotFoundError:  # a store for keys without folders may not create any
+            if prefix in self._can_hide or not self.store.exists(key):
+                raise
+            place = key
         if prefix not in self._can_hide:
-            self._can_hide[prefix] = target in self._hidden_copies(key) or not self.store.exists(target)
-        if not self._can_hide[prefix] and target != plain:
+            self._can_hide[prefix] = place in self._hidden_copies(key) or not self.store.exists(place)
+        if not self._can_hide[prefix] and place != plain:
             log.warning(say.QUARANTINE_GUESSABLE())
-            self.store.move(target, target := plain)
-        self.delete([one for one in copies if one != target])
+            self.store.move(place, place := plain)
+        self.delete([one for one in copies if one != place])
 
     def bring_back(self, key: str, copies: list[str]) -> None:
         self.store.move(copies[0], key)

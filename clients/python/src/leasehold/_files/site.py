@@ -25,11 +25,13 @@ class Site(NamedTuple):
     has_quarantine: bool
 
     def sample(self, prefix: str) -> list[str]:
-        """Keys that the store should have."""
+        """Keys that the store should have. A placeholder may be served from elsewhere."""
         if not self.columns:
             return []
         with self.begin() as connection:
-            return list(self.columns._sample(connection, prefix))
+            keys = list(self.columns._sample(connection, prefix))
+        placeholders = self.columns._named_in_code(keys)
+        return [key for key in keys if key not in placeholders]
 
     def listing(self, folder: str, skip: Skip) -> Iterator[tuple[str, str | None, int, float]]:
         """Each object's key, the key that it had if it is in the quarantine, its size and its time."""

@@ -101,8 +101,8 @@ class _References(Columns):
         storage = _files.watched().get(prefix)
         for field, alias in _columns(db.alias):
             if field in _files.delays and _files.is_same(_files.storage_in(field), storage):
-                names = set(_column_of(field)._sample(connections[alias], self._scope)) - _files.defaults_of(field)
-                yield from (_files.key_of(prefix, name) for name in sorted(names))
+                names = _column_of(field)._sample(connections[alias], self._scope)
+                yield from (_files.key_of(prefix, name) for name in names)
 
     def _upload_folders(self) -> set[str]:
         paths = (field.upload_to for field in _files.delays if not callable(field.upload_to))

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.time.Duration;
@@ -103,6 +104,7 @@ class FileRulesTest {
 
         @Override
         public void move(String source, String target) throws Exception {
+            refuse(target.startsWith(".quarantine/~/") ? "flat" : "", new NoSuchFileException(target));
             refuse(source.startsWith(".quarantine/") ? "no-back" : "no-move", new IOException());
             real.move(source, target);
             if (flaw.equals("copies")) {

@@ -1,6 +1,7 @@
 package leasehold.internal.files;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.io.UncheckedIOException;
 import java.nio.file.NoSuchFileException;
 import java.security.SecureRandom;
 import java.util.ArrayList;
@@ -95,7 +96,14 @@ public final class Quarantine {
         String plain = FOLDER + key;
         String target = copies.stream().filter(one -> !one.equals(plain)).min(Comparator.naturalOrder())
                 .orElse(Boolean.FALSE.equals(canHide) ? plain : HIDDEN + key + "/" + token());
-        store.move(key, target);
+        try {
+            store.move(key, target);
+        } catch (NoSuchFileException missing) { // a store for keys without folders may not create any
+            if (canHide != null || !store.exists(key)) {
+                throw missing;
+            }
+            target = key;
+        }
         if (canHide == null) {
             canHide = hiddenCopies(key).contains(target) || !store.exists(target);
         }
@@ -124,6 +132,10 @@ public final class Quarantine {
             store.list(HIDDEN + key + "/", listed::add);
         } catch (UnsupportedOperationException | NoSuchFileException none) {
             return List.of();
+        } catch (UncheckedIOException error) {
+            if (!(error.getCause() instanceof NoSuchFileException)) {
+                throw error;
+            }
         }
         return listed.stream().sorted(Comparator.comparing(Store.Listed::changed).reversed()).map(Store.Listed::key)
                 .filter(copy -> !copy.equals(FOLDER + key) && key.equals(originalOf(copy))).toList();

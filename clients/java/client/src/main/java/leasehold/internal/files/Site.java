@@ -37,6 +37,7 @@ public record Site(String kind, Outbox outbox, Store store, Quarantine quarantin
         for (Column column : declared.columns()) {
             database.inTransaction(connection -> keys.addAll(column.sample(connection, declared.scope())));
         }
+        keys.removeAll(declared.rest().findUsed(keys).keySet()); // a placeholder may be served from elsewhere
         return keys;
     }
 

@@ -78,7 +78,7 @@ public interface Say {
     Message STORE_BLANK = new Message("wrong_store", "no file is deleted, because the folder that should have {0} is missing or has nothing in it: check that its volume is mounted");
     Message STORE_UNFIT = new Message("store_unfit", "no file is deleted, because the store cannot {0} a probe, as the quarantine needs: {1}");
     Message PROBE_REFUSED = new Message("store_unfit", "the quarantine is untested, because the store has refused a probe: {0}");
-    Message QUARANTINE_GUESSABLE = new Message("store_unfit", "the store does not list a folder of the quarantine, so a deleted file lies at .quarantine/KEY, where anybody can guess it: make the store list that folder, or make sure that nothing serves it");
+    Message QUARANTINE_GUESSABLE = new Message("store_unfit", "the store does not create or list folders in the quarantine, so a deleted file lies at .quarantine/KEY, where anybody can guess it: make the store do both, or make sure that nothing serves that folder");
     Message STORE_DOWN = new Message("store_down", "the store has failed for {0} files in a row, so the bundle waits: {1}");
     Message TABLES_UNSEEN = new Message("tables_unseen", "{0} cannot see which tables its chunks use, so it will not report one that is unprotected{1}");
     Message NO_OUTPUT = new Message("no_output", "{0} declares no output, so it cannot notice rows that other code has written, or start over by itself");
