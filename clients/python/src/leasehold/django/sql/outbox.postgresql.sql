@@ -813,7 +813,8 @@ END
 $$;
 
 -- Up to p_limit waiting rows to send, while fewer than p_window are in progress, and as many to repeat. A row is repeated after
--- a quarter of its time in progress: one second to one minute. Locks: those rows, with SKIP LOCKED.
+-- a quarter of its time in progress: one second to one minute, and no more than 1,000 rows a second on average.
+-- Locks: those rows, with SKIP LOCKED.
 CREATE OR REPLACE FUNCTION lease_outbox.take(p_kind text, p_limit int, p_window int)
 RETURNS TABLE (name text, serial bigint, payload text, refused int)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -823,12 +824,13 @@ DECLARE
   v_serial constant bigint := (extract(epoch FROM v_now) * 1000000)::bigint;
   v_room constant int := p_window - (SELECT count(*)::int FROM (
     SELECT FROM lease_outbox.item i WHERE i.kind = p_kind AND i.serial IS NOT NULL ORDER BY i.due_at LIMIT p_window) q);
+  v_rest_us constant int := greatest(least(p_window - v_room, 20000) * 1000, 1000000);
 BEGIN
   PERFORM lease_outbox.commit_durably();
   RETURN QUERY
   UPDATE lease_outbox.item i
      SET serial = coalesce(i.serial, v_serial),
-         due_at = v_now + least(greatest((v_serial - i.serial) / 4, 1000000), 60000000) * interval '1 us'
+         due_at = v_now + least(greatest((v_serial - i.serial) / 4, v_rest_us), 60000000) * interval '1 us'
    WHERE i.ctid = ANY (
            ARRAY(SELECT x.ctid FROM lease_outbox.item x WHERE x.kind = p_kind AND x.serial IS NULL AND x.due_at <= v_now
                   ORDER BY x.due_at LIMIT least(p_limit, v_room) FOR UPDATE SKIP LOCKED)

@@ -193,7 +193,8 @@ public final class JobCall {
 
     /** For a release: how long a period may wait for its approval before it is late. The default is seven days. */
     public JobCall approveWithin(Duration limit) {
-        Wire.checkRange("approveWithin, in days,", Math.floorDiv(limit.getSeconds(), 86400), 0, 399);
+        Wire.checkRange("approveWithin, in days,", limit.isNegative() ? -1 : (limit.getSeconds() + 86399) / 86400, 0,
+                400);
         approveWithin = limit;
         return this;
     }
