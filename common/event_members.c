@@ -152,11 +152,11 @@ static bool read_verdict(struct reading *reading, const struct member *member, c
 }
 
 static enum event_reason check_closing(struct slice text) {
-    return check_choice(text, (const char *const[]){"paid_elsewhere", "abandoned", NULL});
+    return check_choice(text, (const char *const[]){"paid_elsewhere", "abandoned", "before_paying", NULL});
 }
 
 static bool read_closing(struct reading *reading, const struct member *member, const json_t *value) {
-    return read_checked(reading, member, value, check_closing, "paid_elsewhere or abandoned");
+    return read_checked(reading, member, value, check_closing, "paid_elsewhere, abandoned or before_paying");
 }
 
 static enum event_reason check_acceptance(struct slice text) {

@@ -165,6 +165,17 @@ def test_late_change__is_listed_until_it_is_dismissed_or_redone(lane, cure):
     assert problems(lane) == {}
 
 
+def test_close_before_paying__succeeds_once_and_only_for_a_known_job_that_has_not_begun(lane):
+    def close(name):
+        return lane.outcomes(act("cancel", name, code="before_paying"))
+
+    assert close(LAST) == "unknown"
+    lane.decide(report(LAST, code="waiting", why="it is not approved")), lane.grant_of(period(MIDDLE))
+    assert [close(MIDDLE), close(LAST), close(LAST)] == ["final", "cancelled", "final"]
+    purge(lane)
+    assert close(LAST) == "final" and (LAST, "closed") in lane.query("SELECT lease, state FROM lease.periods")
+
+
 @pytest.mark.parametrize("before", ["nothing", "held", "failed"])
 def test_close__outlasts_retry_and_purge_until_a_start_over(lane, before):
     if before != "nothing":

@@ -151,6 +151,13 @@ def test_notice_that_is_repeated__does_not_reopen_the_second_payment(payroll):
     assert (attempt(), booked) == ("dead", [(REFERENCE, "closed"), (f"{REFERENCE}/payment-2", "")])
 
 
+def test_notice_with_another_id__says_so_in_the_record(payroll):
+    payroll.seal("ann 70"), payroll.release(), payroll.send(lambda _: "r-1")
+    payroll.notice(REFERENCE, "wrong", "closed"), payroll.send(lambda _: "r-2")
+    ((detail,),) = payroll.query(f"SELECT detail FROM {leasehold._money.tables.name_of('transfer')}")
+    assert "the id wrong, and the payment had r-1" in detail and detail.endswith("closed")
+
+
 @pytest.mark.parametrize("reference", ["po_1", f"{RUN}/nobody", f"{RUN}/bo"])
 def test_notice_for_a_payment_that_was_never_begun__is_refused(payroll, reference):
     payroll.seal("ann 70; bo 1")

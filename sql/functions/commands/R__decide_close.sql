@@ -3,6 +3,8 @@ SET LOCAL ROLE lease_owner;
 -- A cancel with `close`: the job no longer owes the period, whether or not it has begun. Only a start-over undoes that.
 -- Outcomes in order: final, if it has finished; unknown, for a name that is no period, or that its job's calendar would not
 -- spell; cancelled. One that had ended, or never begun, is cancelled in a new generation and under a new fence.
+-- `before_paying` is `paid_elsewhere` for an operator who pays once it has succeeded. So it is final for a period that has
+-- begun or was closed, and unknown for a job that has not been heard of, whose name may be misspelled.
 CREATE OR REPLACE FUNCTION lease.decide_close(l lease.lease, c lease.input, p_at timestamptz) RETURNS lease.decision
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -10,6 +12,17 @@ DECLARE
   is_open constant boolean := l.state IN ('free', 'held');
   d lease.decision;
 BEGIN
+  IF c.code = 'before_paying' THEN
+    c.code := 'paid_elsewhere';
+    IF l.state <> 'absent' OR EXISTS (SELECT FROM lease.period_history h WHERE h.lease = l.lease AND h.kind = l.kind) THEN
+      c.holder := NULL;
+      RETURN lease.refuse(l, c, 'final', p_at);
+    ELSIF NOT EXISTS (SELECT FROM lease.calendar x WHERE x.job = v_job AND x.kind = l.kind)
+      AND NOT EXISTS (SELECT FROM lease.period_report r WHERE r.lease = l.lease AND r.kind = l.kind) THEN
+      c.holder := NULL;
+      RETURN lease.refuse(l, c, 'unknown', p_at);
+    END IF;
+  END IF;
   IF l.state = 'finished' THEN
     c.holder := NULL;   -- which is the actor
     RETURN lease.refuse(l, c, 'final', p_at);

@@ -108,6 +108,17 @@ def test_period_that_is_closed_after_its_release__leaves_no_transfer_in_the_queu
     assert (month.counts(), month.state()) == ({"sent": 2, "withheld": 1}, "finished")
 
 
+def test_close_before_paying__lets_one_operator_pay_and_stops_the_release(month):
+    def close(job):
+        return month.ctl("close", f"{KIND}/{job}/2026-06", "--before-paying", *WHO)
+
+    seal = sealed(month)
+    assert month.release("another") == "not_ready" and "do not pay" in close(f"{month.release_job}x").check(1).err
+    eventually(lambda: month.ctl("jobs", f"{KIND}/{month.release_job}", "-o", "json").code == 0)
+    assert [close(month.release_job).code for _ in range(2)] == [0, 1]
+    assert (month.release(seal), enqueued(month)) == ("stopped", [])
+
+
 def test_refused_transfers__are_not_sent_by_a_later_release(month):
     sealed(month, {"by-hand": 1, "dismissed": 2, "listed": 3, "negative": -4})
     month.bank.fate = lambda _: "refused"

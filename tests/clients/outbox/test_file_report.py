@@ -261,9 +261,15 @@ def test_orphan__is_kept_by_its_name_in_any_encoding(site):
         "backup/": False,
         "u/": True,
     }
+    assert of_type(found, "total")["mentioned"] == "4"
+    with site.connect() as connection:
+        naive = leasehold.Columns(leasehold.Column("document.file", key=lambda url: url.removeprefix(CDN)))
+        assert naive(connection, [*spelled, "u/9/face.png"]).keys() == {*spelled} - {"docs/flat.png"}
+    site.put(".quarantine/docs/moved.png"), (site.path / "docs/moved.png").unlink()
+    assert "and restore it" in findings(leasehold.url_key(CDN), confirm=lambda _: False)["mentioned", "docs/moved.png"]
     found = findings(leasehold.url_key(CDN, "https://old.example"))
     assert of_type(found, "mentioned").keys() == {"docs/R&D.png"} and ("doubt", "keys") not in found
-    assert site.app.keys() == ["backup/a.sql", "u/9/face.png"]
+    assert site.app.keys() == ["backup/a.sql", "docs/moved.png", "u/9/face.png"]
 
 
 def test_columns__are_read_whatever_their_type_or_refused(site):

@@ -267,6 +267,11 @@ def test_erase__removes_a_file_and_its_copy_and_says_who_asked(place, site):
     assert rows[-1]["reason"] == "erased by 김안나: it's private" and ["leak"] in events
     site.ctl("fate", site.kind, "leak", "Leak").check(1)
 
+    site.put("shown"), events.clear()
+    broken = site.deleter(after=lambda _: 1 / 0).erase(site.kind, "shown", actor="ann", reason="a test")
+    again = deleter.erase(site.kind, "shown", actor="ann", reason="a test")
+    assert "run this again" in broken.detail and (broken.type, again.type, events) == ("failed", "erased", ["shown"])
+
     site.store.delete = lambda _: None
     assert "still has it" in deleter.erase(site.kind, "other", actor="ann", reason="a test").detail
     assert fates(site, "other")["other"][0] == "kept"

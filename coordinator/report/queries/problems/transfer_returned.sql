@@ -1,7 +1,7 @@
 SELECT kind || '/' || lease AS subject, since,
        'the bank has returned the money; ''leasectl transfer ls'' with --app-database gives the reason' AS cause,
        'leasectl show ' || item AS command,
-       lease.choice('once the account is corrected, to send it under a new reference', format('leasectl retry %s --actor NAME --reason TEXT', item))
+       lease.choice('once the bank shows the return and the account is corrected, to send it under a new reference', format('leasectl retry %s --actor NAME --reason TEXT', item))
        || lease.choice('before you pay the payee by other means, or add the amount to a later period',
                        format('leasectl transfer resolve %s --paid-elsewhere --app-database URL --actor NAME --reason TEXT', item)) AS choices
   FROM lease.dead_transfers, lease.shell_word(kind || '/' || lease) AS item

@@ -348,9 +348,10 @@ abstract class FileKindTest {
             assertEquals(Set.of("missing my%20photo.png", "mentioned my photo.png", "mentioned docs/moved.png",
                     "orphan backup/a.sql", "folder backup/"), Set.copyOf(found));
             assertEquals(0, count("true"));
-            kind.enqueue("in draft é.png");
+            List.of("in draft é.png", "my photo.png", "docs/moved.png").forEach(kind::enqueue);
             endDelays();
-            assertTrue(stored().contains("in draft é.png"));
+            assertTrue(stored().containsAll(List.of("in draft é.png", "my photo.png")));
+            assertTrue(report(new Deleter(columns, Store.of(FOLDER))).contains("mentioned docs/moved.png"));
             assertThrows(LeaseException.class,
                     () -> report(new Deleter(columns.containing("post.id"), Store.of(FOLDER))));
         }
@@ -364,6 +365,8 @@ abstract class FileKindTest {
             List.of("leak", ".quarantine/leak", ".quarantine/~/leak/" + "0".repeat(32)).forEach(OnServer::put);
             assertTrue(deleter.testStore(client, "files").isEmpty());
             assertEquals("failed", deleter.erase(client, "files", "Leak", "ann", "a test").type());
+            var broken = deleter.after(key -> Integer.parseInt(key));
+            assertEquals("failed", broken.erase(client, "files", "leak", "ann", "a test").type());
             assertEquals("erased", deleter.erase(client, "files", "leak", "ann", "a test").type());
             assertEquals(List.of(Set.of(), Set.of("leak")), List.of(stored(), DELETED));
             String fates = TABLE.contains(".") ? "lease_outbox.fate" : "leasehold_fate";

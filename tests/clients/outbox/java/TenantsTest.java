@@ -124,7 +124,7 @@ abstract class TenantsTest {
             List<String> found = new ArrayList<>();
             new Deleter(columns, Store.of(FOLDER)).report(client, "reported", queue, Duration.ZERO,
                     one -> found.add(one.type() + " " + one.subject().replaceAll("_\\w+", "")), progress -> { });
-            return found.stream().filter(line -> !line.startsWith("total")).toList();
+            return found.stream().filter(line -> !line.matches("(total|folder).*")).toList();
         }
     }
 

@@ -67,6 +67,10 @@ _WANTED_BACK_IN = {
         now="UTC_TIMESTAMP(6)",
     ),
 }
+_HAS_FATE = {
+    sql.POSTGRESQL: "SELECT 1 FROM lease_outbox.fate WHERE kind = %s AND name = %s",
+    sql.MYSQL: "SELECT 1 FROM leasehold_fate WHERE kind = %s AND name = UNHEX(%s)",
+}
 _HAS_ROW = {
     sql.POSTGRESQL: "SELECT 1 FROM lease_outbox.item WHERE kind = %s AND name = %s",
     sql.MYSQL: "SELECT 1 FROM leasehold_outbox WHERE kind = %s AND name = UNHEX(%s)",
@@ -197,6 +201,12 @@ class _Tables:
 
     def remember(self, connection: sql.Connection, kind: str, keys: list[str], fate: str, reason: str | None) -> None:
         _call(connection, "remember", kind, keys, fate, reason)
+
+    def has_fate(self, connection: sql.Connection, kind: str, key: str) -> bool:
+        with _dialect_of(connection) as dialect:
+            return bool(
+                sql.rows(connection, _HAS_FATE[dialect], [kind, key.encode().hex() if dialect == sql.MYSQL else key])
+            )
 
     def keys(self, connection: sql.Connection, kind: str) -> Iterator[str]:
         with _dialect_of(connection) as dialect:

@@ -1,5 +1,6 @@
 """The columns that name files, and the check of keys against them."""
 
+import re
 from collections.abc import Callable, Iterable, Iterator
 from fnmatch import fnmatchcase
 from typing import Any, Literal, NamedTuple
@@ -15,6 +16,7 @@ from .scope import Scope
 
 _NAMES_PER_QUERY = 1000  # for more, one pass over the column is cheaper than many that may lack an index
 _PATTERNS_PER_QUERY = 10  # the server reads each text once for each; for more, we search it faster ourselves
+_UNDECODED = re.compile(r"[%&+?#\\]|//")  # in a key, a sign that the key function has not finished with a URL
 _SAMPLE, _NOT_UTF8 = 20, "22021"
 _NOT_IN_CHARSET = (1267, 1270, 1271, 3988)  # MySQL's errors for a name that an older column could not even hold
 
@@ -79,9 +81,11 @@ class Column:
         if self._is_key(place) and not self._key and len(keys) <= _NAMES_PER_QUERY:
             yield from _matches(connection, place, keys)
         elif self._is_key(place):  # LIKE cannot narrow the rows, because a key function may decode a value in any way
-            asked = set(keys)
+            asked, mentions = set(keys), Mentions(keys if self._key else ())
             for value in _values(connection, place, place.value):
-                yield from asked.intersection((value, self._key_in(value)))
+                yield from asked.intersection((value, key := self._key_in(value)))
+                if self._key and key and _UNDECODED.search(key):
+                    yield from mentions.find(value)
 
     def _uses(self, connection: sql.Connection, scope: Scope) -> Iterator[Use]:
         for place in self._select(connection, scope):

@@ -12,13 +12,18 @@ from .site import Site
 def erase(site: Site, kind: str, key: str, actor: str, reason: str, after: Callable[[str], object]) -> Finding:
     """The outbox's row stays, so that the worker still calls `forget`. The worker then replaces the key's fate, so the
     record also stands under ~erased/KEY. It comes first, because a crash must not lose who asked."""
+    own = f"~erased/{key}".encode()[:NAME_BYTES].decode(errors="ignore")
+
+    def was_asked_for() -> bool:
+        """A repetition calls the hook again."""
+        with site.begin() as connection:
+            return outbox.current().has_fate(connection, kind, own)
 
     def record(fate: str, text: str) -> None:
         with site.begin() as connection:
-            own = f"~erased/{key}".encode()[:NAME_BYTES].decode(errors="ignore")
             outbox.current().remember(connection, kind, [key, own], fate, text)
 
-    if not (site.store.exists(key) or site.quarantine.copies_of(key)):
+    if not (site.store.exists(key) or site.quarantine.copies_of(key) or was_asked_for()):
         return Finding("failed", key, None, say.NOTHING_TO_ERASE())
     record("deleted", detail := say.ERASED_BY(actor, reason))
     try:
@@ -34,5 +39,5 @@ def erase(site: Site, kind: str, key: str, actor: str, reason: str, after: Calla
         after(key)
         used = site.find_used([key])
     except Exception as error:
-        return Finding("failed", key, None, say.AFTER_FAILED(key, repr(error)))
+        return Finding("failed", key, None, say.ERASE_UNFINISHED(repr(error)))
     return Finding("erased", key, None, say.ERASED_IN_USE(used[key] or "your check") if used else detail)

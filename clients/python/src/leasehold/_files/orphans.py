@@ -28,7 +28,8 @@ class Orphans:
         )
         self._used = Counter[str]()
 
-    def add(self, key: str, size: int, is_old: bool) -> None:
+    def add(self, key: str, size: int, is_old: bool | None) -> None:
+        """The age is None for a file that is queued or quarantined already."""
         _write(self._unnamed, key, size, is_old)
 
     def add_copy(self, key: str, size: int) -> None:
@@ -48,7 +49,9 @@ class Orphans:
             labels, bases = self._search([name_of(key) for key, _, _ in page])
             for key, size, is_old in page:
                 if label := labels.get(name := name_of(key)):
-                    yield Finding("mentioned", key, size, say.MENTIONED_BY(label))
+                    text = say.MENTIONED_BUT_LEAVING(label) if is_old is None else say.MENTIONED_BY(label)
+                    yield Finding("mentioned", key, size, text)
+                if label or is_old is None:
                     continue
                 yield Finding("orphan", key, size, "older than the delay" if is_old else "newer than the delay")
                 if is_old:

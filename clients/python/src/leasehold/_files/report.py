@@ -53,7 +53,14 @@ class Report:
             search = Search(self._used_names, self._unused_names, self._site.begin)
             yield from search.run(self._columns, self._progress)
             yield from self._orphans.by_folder(queue or "", search.found)
-            for name in "used", "queued", "quarantined", "orphan", "missing":
+            for name in (
+                "used",
+                "queued",
+                "quarantined",
+                "orphan",
+                *["mentioned"] * bool(self._counts["mentioned"]),
+                "missing",
+            ):
                 yield Finding("total", name, self._bytes[name], str(self._counts[name]))
             if queue is not None:
                 self._refuse_in_doubt(search)
@@ -178,8 +185,8 @@ class Report:
         elif _QUEUED in facts:
             end = "quarantined" if self._site.has_quarantine else "deleted"
             yield Finding("queued", key, size, f"would be kept: {use}" if is_used else f"would be {end}")
-        elif not is_used:
-            self._orphans.add(key, size, is_old)
+        if not is_used and facts.keys() & {_OBJECT, _COPY}:
+            self._orphans.add(key, facts.get(_COPY, size), None if facts.keys() & {_COPY, _QUEUED} else is_old)
         if _ROW in facts and not facts.keys() & {_OBJECT, _COPY}:
             self._orphans.add_value(self._site.store._name_of(key), facts[_ROW][1], True)
             if self._is_missing(key):

@@ -13,7 +13,7 @@ from .finding import Finding
 from .site import PAGE, Site
 from .store import QUARANTINE
 
-_LOOK_S, _IDLE_S = 2, 10
+_LOOK_S, _REST_MAX_S, _IDLE_S = 2, 5, 10
 
 
 def restore(site: Site, kind: str, named: list[str]) -> Iterator[Finding]:
@@ -69,7 +69,7 @@ class Lookout:
         return is_due and not was_idle
 
     def restore(self, site: Site, kind: str, own_keys: list[str]) -> int:
-        """Returns how many are back. The looks take at most a twentieth of one thread's time."""
+        """Returns how many are back. The looks take a fifth of one thread's time, unless the database is very slow."""
         began, count = time.monotonic(), 0
         try:
             with site.begin() as connection:
@@ -79,5 +79,5 @@ class Lookout:
                 count += finding.type == "restored"
         except Exception as error:
             log.warning("%s: files that are wanted back wait for their turn: %r", kind, error)
-        self._due_at = (now := time.monotonic()) + max(_LOOK_S, 20 * (now - began))
+        self._due_at = (now := time.monotonic()) + min(max(_LOOK_S, 4 * (now - began)), _REST_MAX_S)
         return count

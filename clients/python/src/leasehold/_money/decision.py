@@ -139,7 +139,9 @@ def booked(step: Step, facts: Facts) -> Row:
     assert notice
     amount = facts.due if facts.due and Decimal(facts.due) else row.amount
     verdict = Verdict.PAID_ELSEWHERE.value if notice.sequel is State.CONFIRMED else None
-    following = Row(notice.sequel, amount, row.fence, detail=notice.reason or None, generation=row.generation)
+    is_other = not notice.is_certain and row.receipt and row.receipt != notice.receipt
+    detail = say.RETURN_OF_OTHER_ID(notice.receipt, row.receipt, notice.reason)[:1000] if is_other else notice.reason
+    following = Row(notice.sequel, amount, row.fence, detail=detail or None, generation=row.generation)
     return following._replace(currency=row.currency, payment=row.payment + 1, verdict=verdict)
 
 

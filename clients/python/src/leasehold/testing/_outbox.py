@@ -74,6 +74,9 @@ class Outboxes:
     def remembers(self, connection: sql.Connection) -> bool:
         return True
 
+    def has_fate(self, _connection: sql.Connection, kind: str, key: str, /) -> bool:
+        return (kind, key) in self.fates
+
     def remember(self, connection: sql.Connection, kind: str, keys: list[str], fate: str, reason: str | None) -> None:
         with self._coordinator.lock:
             self.fates |= {(kind, key): (fate, reason) for key in keys}

@@ -85,6 +85,13 @@ final class MemoryOutbox extends OutboxTable {
     }
 
     @Override
+    public boolean hasFate(Connection connection, String kind, String key) {
+        synchronized (backend) {
+            return fates.containsKey(kind + "/" + key);
+        }
+    }
+
+    @Override
     public void remember(Connection connection, String kind, List<String> keys, String fate, String reason) {
         synchronized (backend) {
             keys.forEach(key -> fates.put(kind + "/" + key, fate));

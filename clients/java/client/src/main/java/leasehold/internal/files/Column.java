@@ -12,6 +12,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import leasehold.LeaseException;
 import leasehold.internal.files.Catalog.Place;
@@ -34,6 +35,8 @@ public record Column(String table, String column, boolean contains, UnaryOperato
     private static final int PATTERNS_PER_QUERY = 10;
     /** MySQL's errors for a key that an older column could not even hold. */
     private static final List<Integer> NOT_IN_CHARSET = List.of(1267, 1270, 1271, 3988);
+    /** In a key, a sign that the key function has not finished with a URL. */
+    private static final Pattern UNDECODED = Pattern.compile("[%&+?#\\\\]|//");
     private static final int SAMPLE = 20;
     private static final String NOT_UTF8 = "22021";
 
@@ -79,7 +82,14 @@ public record Column(String table, String column, boolean contains, UnaryOperato
             matches(connection, place, keys).forEach(each);
         } else if (isKey(place)) { // LIKE cannot narrow the rows, because a key function may decode a value in any way
             Set<String> asked = new HashSet<>(keys);
-            values(connection, place, "", one -> Stream.of(one, keyIn(one)).filter(asked::contains).forEach(each));
+            var mentions = new Mentions(key == null ? List.of() : keys);
+            values(connection, place, "", value -> {
+                String named = keyIn(value);
+                Stream.of(value, named).filter(asked::contains).forEach(each);
+                if (key != null && named != null && UNDECODED.matcher(named).find()) {
+                    mentions.find(value).forEach(each);
+                }
+            });
         }
     }
 

@@ -20,7 +20,7 @@ public record Erasure(Site site, String key, String actor, String reason) {
         if (actor.isBlank() || reason.isBlank()) {
             throw new IllegalArgumentException(Say.ERASE_NEEDS_ACTOR.of());
         }
-        if (!isAnywhere()) {
+        if (!isAnywhere() && !wasAskedFor()) {
             return new Finding("failed", key, null, Say.NOTHING_TO_ERASE.of());
         }
         String detail = note("deleted", Say.ERASED_BY.of(actor, reason));
@@ -41,7 +41,7 @@ public record Erasure(Site site, String key, String actor, String reason) {
             return new Finding("erased", key, null,
                     used.isEmpty() ? detail : Say.ERASED_IN_USE.of(Objects.toString(used.get(key), "your check")));
         } catch (Exception error) {
-            return new Finding("failed", key, null, Say.AFTER_FAILED.of(key, error));
+            return new Finding("failed", key, null, Say.ERASE_UNFINISHED.of(error));
         }
     }
 
@@ -49,10 +49,21 @@ public record Erasure(Site site, String key, String actor, String reason) {
         return site.store().exists(key) || !site.quarantine().copiesOf(key).isEmpty();
     }
 
-    private String note(String fate, String text) throws Exception {
+    /** A repetition calls the hook again. */
+    private boolean wasAskedFor() throws Exception {
+        boolean[] answer = new boolean[1];
+        site.database().inTransaction(one -> answer[0] = site.outbox().table().hasFate(one, site.kind(), ownKey()));
+        return answer[0];
+    }
+
+    private String ownKey() {
         byte[] own = Wire.utf8("~erased/" + key);
         String cut = new String(own, 0, Math.min(own.length, Wire.NAME_BYTES), StandardCharsets.UTF_8);
-        List<String> keys = List.of(key, cut.replaceAll("\ufffd+$", ""));
+        return cut.replaceAll("\ufffd+$", "");
+    }
+
+    private String note(String fate, String text) throws Exception {
+        List<String> keys = List.of(key, ownKey());
         site.database().inTransaction(one -> site.outbox().table().remember(one, site.kind(), keys, fate, text));
         return text;
     }

@@ -12,6 +12,7 @@ import leasehold.internal.link.Link;
  */
 public final class Lookout {
     private static final long LOOK_MS = 2000;
+    private static final long REST_MAX_MS = 5000;
     private static final long IDLE_MS = 10_000;
 
     private long askedAt = -IDLE_MS;
@@ -28,7 +29,7 @@ public final class Lookout {
         return isDue && !wasIdle;
     }
 
-    /** Returns how many are back. The looks take at most a twentieth of one thread's time. */
+    /** Returns how many are back. The looks take a fifth of one thread's time, unless the database is very slow. */
     public long restore(Site site, List<String> ownKeys) throws InterruptedException {
         long began = Link.now();
         List<String> wanted = new ArrayList<>();
@@ -46,7 +47,7 @@ public final class Lookout {
             return 0;
         } finally {
             synchronized (this) {
-                dueAt = Link.now() + Math.max(LOOK_MS, 20 * (Link.now() - began));
+                dueAt = Link.now() + Math.min(Math.max(LOOK_MS, 4 * (Link.now() - began)), REST_MAX_MS);
             }
         }
     }

@@ -42,8 +42,9 @@ final class Orphans implements Closeable {
         this.out = out;
     }
 
-    void add(String key, long size, boolean isOld) {
-        unnamed.add(key, String.valueOf(size), String.valueOf(isOld));
+    /** The age is old or new, or `leaving` for a file that is queued or quarantined already. */
+    void add(String key, long size, String age) {
+        unnamed.add(key, String.valueOf(size), age);
     }
 
     /** A quarantined file whose purge is lost. */
@@ -84,10 +85,14 @@ final class Orphans implements Closeable {
             }
         });
         for (String[] row : page) {
-            boolean isOld = Boolean.parseBoolean(row[2]);
-            if (labels.containsKey(row[0])) {
+            boolean isOld = row[2].equals("old");
+            boolean isLeaving = row[2].equals("leaving");
+            String label = labels.get(row[0]);
+            if (label != null) {
                 out.accept(new Finding("mentioned", row[0], Long.valueOf(row[1]),
-                        Say.MENTIONED_BY.of(labels.get(row[0]))));
+                        isLeaving ? Say.MENTIONED_BUT_LEAVING.of(label) : Say.MENTIONED_BY.of(label)));
+            }
+            if (label != null || isLeaving) {
                 continue;
             }
             out.accept(new Finding("orphan", row[0], Long.valueOf(row[1]),

@@ -96,8 +96,10 @@ public final class Report {
             var search = new Search(site, usedNames, names);
             search.run(out, progress);
             orphans.byFolder(Objects.toString(queue, ""), search.found);
-            for (String type : List.of("used", "queued", "quarantined", "orphan", "missing")) {
-                out.accept(new Finding("total", type, bytes.getOrDefault(type, 0L), String.valueOf(countOf(type))));
+            for (String type : List.of("used", "queued", "quarantined", "orphan", "mentioned", "missing")) {
+                if (countOf(type) > 0 || !type.equals("mentioned")) {
+                    out.accept(new Finding("total", type, bytes.getOrDefault(type, 0L), "" + countOf(type)));
+                }
             }
             if (queue != null) {
                 refuseInDoubt(search);
@@ -248,8 +250,10 @@ public final class Report {
         } else if (facts.isQueued) {
             String end = site.hasQuarantine() ? "quarantined" : "deleted";
             tell("queued", key, facts.size, isUsed ? "would be kept: " + use : "would be " + end);
-        } else if (!isUsed) {
-            orphans.add(key, facts.size, facts.isOld);
+        }
+        if (!isUsed && (facts.size != null || facts.copySize != null)) {
+            orphans.add(key, Objects.requireNonNullElse(facts.copySize, facts.size),
+                    facts.copySize != null || facts.isQueued ? "leaving" : facts.isOld ? "old" : "new");
         }
         if (facts.hasRow && facts.size == null && facts.copySize == null) {
             orphans.addValue(key, facts.column, true);

@@ -174,6 +174,12 @@ public class OutboxTable {
         }, kind);
     }
 
+    public boolean hasFate(Connection connection, String kind, String key) throws SQLException {
+        boolean isMysql = Dialect.of(connection) == Dialect.MYSQL;
+        return !firsts(connection, "SELECT 1 FROM " + (isMysql ? "leasehold_fate" : "lease_outbox.fate")
+                + " WHERE kind = ? AND name = ?", kind, isMysql ? Wire.utf8(key) : key).isEmpty();
+    }
+
     public boolean haveBegun(Connection connection, String kind, List<String> keys) throws SQLException {
         boolean isMysql = Dialect.of(connection) == Dialect.MYSQL;
         String sql = "SELECT 1 FROM " + (isMysql ? "leasehold_outbox" : "lease_outbox.item")

@@ -5,6 +5,7 @@ import java.util.Comparator;
 import java.util.List;
 import leasehold.internal.money.TransferState.Bank;
 import leasehold.internal.money.TransferState.Verdict;
+import leasehold.internal.link.Wire;
 import leasehold.internal.text.Say;
 
 /**
@@ -94,8 +95,11 @@ record Decision(String due, String currency, boolean isInOutbox, boolean isRetry
             return row.in(TransferState.SENT).noting(null);
         }
         Notice notice = noticeOf(row);
+        String detail = notice.isCertain() || row.receipt() == null || row.receipt().equals(notice.receipt())
+                ? notice.reason()
+                : Wire.reason(Say.RETURN_OF_OTHER_ID.of(notice.receipt(), row.receipt(), notice.reason()), 1000);
         return new TransferRow(notice.sequel(), due != null && signOf(due) != 0 ? due : row.amount(), row.fence(), 0, 0,
-                0, null, notice.reason().isEmpty() ? null : notice.reason(), row.generation(), row.currency(),
+                0, null, detail.isEmpty() ? null : detail, row.generation(), row.currency(),
                 row.payment() + 1, null, notice.sequel() == TransferState.CONFIRMED ? Verdict.PAID_ELSEWHERE : null);
     }
 

@@ -130,6 +130,7 @@ public interface Say {
     Message HELD_WHILE_OPEN = new Message(null, "the application holds it, so it is not repeated yet; its record has the reason");
     Message KEYS_LAST_SHORT = new Message(null, "a bank must remember its keys for at least {0} seconds, not {1}");
     Message RETURN_WITHOUT_RECEIPT = new Message(null, "a return needs the bank's id of the payment");
+    Message RETURN_OF_OTHER_ID = new Message(null, "the notice has the id {0}, and the payment had {1}, so ask the bank whether it was returned: {2}");
     Message RETURN_OF_UNKNOWN = new Message(null, "no transfer in this database has the reference {0}");
     Message TRANSFER_WITHHELD = new Message(null, "not sent, because its period is being redone or was closed");
     Message NO_TRANSFER = new Message(null, "this is no transfer: only a release may enqueue items of this kind");
@@ -140,6 +141,8 @@ public interface Say {
     Message AFTER_FAILED = new Message(null, "{0} is deleted, but `after` has failed: {1}");
     Message KEPT_ELSEWHERE = new Message(null, "keeps {0} of the files, which your own schema does not name");
     Message MENTIONED_BY = new Message(null, "{0} has its name, although not as a key, so it is not queued");
+    Message MENTIONED_BUT_LEAVING = new Message(null, "{0} has its name, although not as a key, and it is being deleted: correct the key function, and restore it");
+    Message ERASE_UNFINISHED = new Message(null, "it is erased, but the hook for its thumbnails has failed, so run this again: {0}");
     Message FOLDER_OF_UPLOADS = new Message(null, "{0} orphans can be queued, and {1} files are in use: your application uploads to this folder");
     Message FOLDER_OF_OTHERS = new Message(null, "{0} orphans can be queued, and {1} files are in use: no field is known to upload to this folder, so look at them first. They may belong to a backup, to staging or to another application");
     Message FOLDER_UNREADABLE = new Message(null, "its files were left out, because it cannot be listed: {0}");
