@@ -65,7 +65,8 @@ def test_references__have_the_public_names(site, browser):
     browser.open(f"{site}/docs/reference/python-api.html")
     for name in ("Client.settle", "Chunk.period", "Lease.fence", "django.register", "testing.Kit"):
         assert browser.all(f'[id="leasehold.{name}"]'), name
-    browser.open(f"{site}/docs/reference/java-api.html").find('a[href*="javadoc/leasehold-client/"]').click()
+    link = browser.open(f"{site}/docs/reference/java-api.html").find('a[href*="javadoc/leasehold-client/"]')
+    browser.open(link.get_attribute("href"))  # a click would race with the theme's smooth scrolling
     browser.wait_text("body", "leasehold.annotation")
     browser.find('a[href="leasehold/package-summary.html"]').click()
     browser.wait_text("body", "JobCalendar")
