@@ -64,4 +64,4 @@ def test_storage(tmp_path, cloud):
         ending.callback(server.kill)
         eventually(lambda: listens(port), 120, "the emulator listens")
         said = run([programs() / "python", "-B", Path(__file__).parent / "hosts/clouds.py"], env=environment)
-    assert "Ran 6 tests" in said
+    assert "Ran 7 tests" in said

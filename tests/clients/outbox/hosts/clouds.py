@@ -111,6 +111,14 @@ class Files(unittest.TestCase):
         self.assertEqual((face.content_type, face.metadata), ("image/png", {}))
 
     @on_s3
+    def test_a_download_keeps_its_korean_name(self):
+        self.drop("a.pdf")
+        default_storage.bucket.put_object(Key="media/a.pdf", ContentDisposition='attachment; filename="계약서.pdf"')
+        before = default_storage.bucket.Object("media/a.pdf").content_disposition
+        self.work(), command("restore_files", "default:a.pdf")
+        self.assertEqual(default_storage.bucket.Object("media/a.pdf").content_disposition, before)
+
+    @on_s3
     def test_an_archived_file_is_named_and_stops_no_other(self):
         self.drop("a.png"), self.drop("b.png")
         default_storage.bucket.put_object(Key="media/a.png", Body=b"text", StorageClass="DEEP_ARCHIVE")

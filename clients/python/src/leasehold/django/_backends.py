@@ -205,7 +205,7 @@ class _S3(_Any):
         (old := self._object(source)).load()
         metadata = {name.lower(): value for name, value in old.metadata.items()}
         saved = metadata.pop(_ACCESS, None)
-        options = {name: value for name in self._KEPT if (value := old.meta.data.get(name))}
+        options = {name: _as_sent(value) for name in self._KEPT if (value := old.meta.data.get(name))}
         if not original_of(target):
             options |= json.loads(saved) if saved else self._usual_access(target)
         elif saved := saved or self._access_of(old):
@@ -254,3 +254,10 @@ class _S3(_Any):
 
     def _object(self, name: str) -> Any:
         return self._storage.bucket.Object(self._root + name)
+
+
+def _as_sent(header: Any) -> Any:
+    """boto3 sends a header in UTF-8, but reads it as Latin-1, which would garble the name of a download."""
+    with contextlib.suppress(AttributeError, UnicodeError):
+        return header.encode("latin-1").decode()
+    return header
