@@ -53,12 +53,13 @@ def listens(port):
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
+@pytest.mark.parametrize("location", ["", "media"])
 @pytest.mark.parametrize("cloud", ["s3", "google", "azure"])
-def test_storage(tmp_path, cloud):
+def test_storage(tmp_path, cloud, location):
     port = free_port()
     environment = {"PYTHONPATH": f"{ROOT}/clients/python/src", "CLOUD": cloud, "ADDRESS": f"http://127.0.0.1:{port}"}
     environment |= {"AWS_EC2_METADATA_DISABLED": "true", "STORAGE_EMULATOR_HOST": environment["ADDRESS"]}
-    environment |= {"AZURITE_ACCOUNTS": "shop:c2VjcmV0", "NO_GCE_CHECK": "true"}
+    environment |= {"AZURITE_ACCOUNTS": "shop:c2VjcmV0", "NO_GCE_CHECK": "true", "LOCATION": location}
     with contextlib.ExitStack() as ending:
         server = Child(cloud, emulator(cloud, port), tmp_path / "log", env=environment, cwd=tmp_path).start()
         ending.callback(server.kill)

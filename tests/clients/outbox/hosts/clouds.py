@@ -18,13 +18,14 @@ from google.auth.credentials import AnonymousCredentials
 import leasehold.testing
 
 CLOUD, ADDRESS = os.environ["CLOUD"], os.environ["ADDRESS"]
+ROOT = f"{os.environ['LOCATION']}/".lstrip("/")
 AZURE = f"DefaultEndpointsProtocol=http;AccountName=shop;AccountKey=c2VjcmV0;BlobEndpoint={ADDRESS}/shop"
 BACKEND, OPTIONS = {
     "s3": ("s3.S3Storage", {"endpoint_url": ADDRESS, "access_key": "x", "secret_key": "x", "region_name": "us-east-1"}),
     "google": ("gcloud.GoogleCloudStorage", {"credentials": AnonymousCredentials(), "project_id": "shop"}),
     "azure": ("azure_storage.AzureStorage", {"connection_string": AZURE}),
 }[CLOUD]
-OPTIONS |= {"azure_container" if CLOUD == "azure" else "bucket_name": "files", "location": "media"}
+OPTIONS |= {"azure_container" if CLOUD == "azure" else "bucket_name": "files", "location": os.environ["LOCATION"]}
 ACLS = {"default": "public-read", "private": "private"}
 settings.configure(
     DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "file:clouds?mode=memory&cache=shared"}},
@@ -61,7 +62,7 @@ def command(*words):
 
 def is_public(name):
     try:
-        return urllib.request.urlopen(f"{ADDRESS}/files/media/{urllib.parse.quote(name)}").status == 200
+        return urllib.request.urlopen(f"{ADDRESS}/files/{ROOT}{urllib.parse.quote(name)}").status == 200
     except urllib.error.HTTPError:
         return False
 
@@ -71,7 +72,7 @@ class Files(unittest.TestCase):
         self.kit = self.enterContext(leasehold.testing.Kit())
         connection.cursor().execute(f"DELETE FROM {Member._meta.db_table}")
         for name in stored():
-            default_storage.delete(name)
+            leasehold.django.deleter()._store.delete(f"default:{name}")
 
     def work(self):
         self.kit.work("files", handler := leasehold.django.deleter(), batches=True)
@@ -84,12 +85,15 @@ class Files(unittest.TestCase):
     def test_a_file_is_hidden_restored_and_purged(self):
         self.drop(NAME), self.drop("other.png"), default_storage.save(".quarantine/old.png", ContentFile(b"old"))
         self.assertEqual(self.work(), {"quarantined": 2})
-        self.assertRegex(stored()[1], r"^\.quarantine/~/documents/계약서 1\+1.pdf/[0-9a-f]{32}$")
-        self.assertEqual([line[0] for line in command("report_files")], ["quarantined"] * 3)
+        self.assertRegex("\n".join(stored()), r"(?m)^\.quarantine/~/documents/계약서 1\+1.pdf/[0-9a-f]{32}$")
+        self.assertIn(["quarantined", f"default:{NAME}"], command("report_files"))
         with mock.patch.object(settings, "LEASEHOLD_FILES_KEEP", ["documents/*", "old.png"], create=True):
             self.assertEqual([line[0] for line in command("restore_files")], ["restored"] * 2)
         self.assertEqual((self.work()["deleted"], stored()), (1, [NAME, "old.png"]))
         self.assertEqual([default_storage.open(name).read() for name in stored()], [b"text", b"old"])
+        if CLOUD == "azure":
+            blob = default_storage.client.get_blob_client(ROOT + NAME)
+            self.assertEqual(blob.get_blob_properties().content_settings.content_type, "application/pdf")
 
     def test_the_probe_passes_and_a_file_is_erased(self):
         Member.objects.create(avatar=default_storage.save(NAME, ContentFile(b"text")))
@@ -107,21 +111,21 @@ class Files(unittest.TestCase):
         storages["private"].save(".quarantine/old.pdf", ContentFile(b"old"))
         command("restore_files", "default:face.png", "default:passport.pdf", "default:old.pdf")
         self.assertEqual([name for name in stored() if is_public(name)], ["face.png"])
-        face = default_storage.bucket.Object("media/face.png")
+        face = default_storage.bucket.Object(f"{ROOT}face.png")
         self.assertEqual((face.content_type, face.metadata), ("image/png", {}))
 
     @on_s3
     def test_a_download_keeps_its_korean_name(self):
         self.drop("a.pdf")
-        default_storage.bucket.put_object(Key="media/a.pdf", ContentDisposition='attachment; filename="계약서.pdf"')
-        before = default_storage.bucket.Object("media/a.pdf").content_disposition
+        default_storage.bucket.put_object(Key=f"{ROOT}a.pdf", ContentDisposition='attachment; filename="계약서.pdf"')
+        before = default_storage.bucket.Object(f"{ROOT}a.pdf").content_disposition
         self.work(), command("restore_files", "default:a.pdf")
-        self.assertEqual(default_storage.bucket.Object("media/a.pdf").content_disposition, before)
+        self.assertEqual(default_storage.bucket.Object(f"{ROOT}a.pdf").content_disposition, before)
 
     @on_s3
     def test_an_archived_file_is_named_and_stops_no_other(self):
         self.drop("a.png"), self.drop("b.png")
-        default_storage.bucket.put_object(Key="media/a.png", Body=b"text", StorageClass="DEEP_ARCHIVE")
+        default_storage.bucket.put_object(Key=f"{ROOT}a.png", Body=b"text", StorageClass="DEEP_ARCHIVE")
         with self.assertLogs("leasehold") as logged:
             self.assertEqual(self.work(), {"quarantined": 1, "failed": 1})
         self.assertIn("[file_archived]", "".join(logged.output))
@@ -129,7 +133,7 @@ class Files(unittest.TestCase):
     @unittest.skipUnless(CLOUD == "azure", "it has its own tiers")
     def test_an_archived_blob_stops_no_other_restore(self):
         self.drop("a.png"), self.drop("b.png"), self.work()
-        default_storage.client.get_blob_client(f"media/{stored()[0]}").set_standard_blob_tier("Archive")
+        default_storage.client.get_blob_client(f"{ROOT}{stored()[0]}").set_standard_blob_tier("Archive")
         with self.assertRaises(CommandError):
             call_command("restore_files", "default:a.png", "default:b.png", stdout=(out := io.StringIO()))
         self.assertRegex(out.getvalue(), r"failed.*\[file_archived].*\nrestored")

@@ -13,7 +13,7 @@ from django.core.files.base import ContentFile
 from django.core.files.storage import FileSystemStorage
 
 from .._files.quarantine import original_of
-from .._files.store import FolderStore, Listed, Store
+from .._files.store import HIDDEN, QUARANTINE, FolderStore, Listed, Store
 from . import _files
 
 _ACCESS = "leasehold-access"
@@ -137,16 +137,45 @@ class _Any(Store):
 
 
 class _Azure(_Any):
-    """The AzureStorage of django-storages. Access belongs to the container, and `listdir` knows no folders."""
+    """The AzureStorage of django-storages. Access belongs to the container, and `listdir` knows no folders.
+
+    The storage drops the dot at the beginning of a blob's name. So without a `location`, release 0.6.0 has put its
+    files into quarantine/, which may also be a folder of the application's.
+    """
+
+    def delete(self, key: str) -> None:
+        if not key.startswith(HIDDEN):
+            self._storage.delete(key)
+        elif self.exists(key):
+            self._storage.client.delete_blob(self._path(key))
 
     def exists(self, key: str) -> bool:
         """Some versions of the three storages deny every file if they may overwrite it."""
-        return bool(self._storage.client.get_blob_client(self._root + key).exists())
+        return bool(self._storage.client.get_blob_client(self._path(key)).exists())
+
+    def move(self, source: str, target: str) -> None:
+        client = self._storage.client
+        old = client.get_blob_client(self._path(source)).get_blob_properties()
+        kept = {name: value for name in ("content_settings", "metadata") if (value := getattr(old, name, None))}
+        as_stored = {"decompress": False} if getattr(kept.get("content_settings"), "content_encoding", None) else {}
+        with tempfile.SpooledTemporaryFile(_IN_MEMORY) as content:
+            client.download_blob(self._path(source), **as_stored).readinto(content)
+            content.seek(0)
+            client.upload_blob(self._path(target), content, overwrite=True, **kept)
+        self.delete(source)
 
     def objects(self, folder: str) -> Iterator[Listed]:
+        yield from self._list(folder)
+        if folder == QUARANTINE and not self._root:
+            yield from ((f".{key}", size, changed) for key, size, changed in self._list(folder[1:]))
+
+    def _list(self, folder: str) -> Iterator[Listed]:
         blobs = self._storage.client.list_blobs(name_starts_with=self._root + folder, include=["metadata"])
         files = (one for one in blobs if "hdi_isfolder" not in (getattr(one, "metadata", None) or ()))
         return self._named((one.name, one.size, one.last_modified) for one in files)
+
+    def _path(self, key: str) -> str:
+        return self._root + key if key.startswith(HIDDEN) else str(self._storage._get_valid_path(key))
 
 
 class _Google(_Any):
