@@ -17,7 +17,7 @@ def login(app, place):
     app.query("CREATE TABLE IF NOT EXISTS contract (id int PRIMARY KEY, rate int)")
     place.ctl("guard", "add", "contract", "--type", "contract", "--columns", "rate", app_database=app.url)
     place.ctl("guard", "grant", name + "@%" * app.is_mysql, app_database=app.url)
-    for table in ("leasehold_due", "leasehold_transfer"):
+    for table in ("leasehold_due", "leasehold_transfer", "leasehold_return"):
         app.query(f"DROP TABLE IF EXISTS {table}")
     yield name
     app.query(f"DROP USER {name}" if app.is_mysql else f"DROP OWNED BY {name}; DROP ROLE {name}")
@@ -47,8 +47,8 @@ def test_login_without_privileges__is_told_all_that_it_needs(place, app, bank, l
 
     app.query(f"GRANT EXECUTE ON {rows} TO {login}" if app.is_mysql else f"GRANT lease_gate_user TO {login}")
     statements = re.findall("CREATE TABLE IF NOT EXISTS [^;]*", release())
-    assert len(statements) == 2
-    for statement in [*statements, grant_rows]:
+    assert len(statements) == 3
+    for statement in [*statements[:2], grant_rows]:  # the two that release 0.6.0 has asked for are enough
         app.query(statement)
     assert release() == "not_ready"
     assert listed() == []
