@@ -12,7 +12,8 @@ CREATE OR REPLACE VIEW lease.transfer_states (state, place, is_listed, is_dismis
   ('withheld', 8, false, true),
   ('dropped', 9, false, true),
   ('sent', 10, false, false);
-COMMENT ON VIEW lease.transfer_states IS 'The states in which transfers are shown, and how a Sender ends an item with each. Internal.';
+COMMENT ON VIEW lease.transfer_states IS
+  'The states in which transfers are shown, and how a Sender ends an item with each. Internal.';
 GRANT SELECT ON lease.transfer_states TO lease_coordinator, lease_reader;
 
 RESET ROLE;

@@ -1,4 +1,4 @@
-"""What a registered Django model costs, how its report grows, its deletions after an outage, and keys that an outbox sends twice."""
+"""The cost of a registered Django model, of its report, of a store's outage, and of keys that are sent twice."""
 
 import json
 import tempfile

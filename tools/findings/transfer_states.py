@@ -79,7 +79,8 @@ SET LOCAL ROLE lease_owner;
 
 CREATE OR REPLACE VIEW lease.transfer_states (state, place, is_listed, is_dismissed) AS VALUES
 {rows};
-COMMENT ON VIEW lease.transfer_states IS 'The states in which transfers are shown, and how a Sender ends an item with each. Internal.';
+COMMENT ON VIEW lease.transfer_states IS
+  'The states in which transfers are shown, and how a Sender ends an item with each. Internal.';
 GRANT SELECT ON lease.transfer_states TO lease_coordinator, lease_reader;
 
 RESET ROLE;

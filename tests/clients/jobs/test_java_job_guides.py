@@ -14,7 +14,8 @@ from spring_builds import compile_java, join, kit, libraries, run_junit, starter
 
 CONTRACTS = 1100
 SPRING = """beans.factory.annotation context.annotation jdbc.core scheduling.annotation stereotype transaction
-transaction.annotation batch.core.job batch.core.job.builder batch.core.job.parameters batch.core.launch batch.core.repository batch.core.step
+transaction.annotation batch.core.job batch.core.job.builder batch.core.job.parameters
+batch.core.launch batch.core.repository batch.core.step
 batch.core.step.builder batch.infrastructure.item boot.test.context"""
 IMPORTS = ["java.io", "java.net", "java.sql", "java.time", "java.util", "org.junit.jupiter.api"]
 IMPORTS += ["javax.sql", "leasehold", "leasehold.spring", "static shop.Guided"]

@@ -1,9 +1,9 @@
 # ctest: LABEL mysql,slow TIMEOUT 5400 TAKES 2000 BUSY
 """A year of a job, its release and its Senders on two hosts, under random faults and deployments.
 
-The operator does only what `stuck` says. A seller has two contracts: the odd one is paid in KRW, for which the bank has a
-lookup, and the even one in USD. The hosts ask the bank for notices of returns, and get each one again and again. Their clock
-is a table, and reaches the real time with the last month. The checker reads the tables and the bank.
+The operator does only what `stuck` says. A seller has two contracts: the odd one is paid in KRW, for which the bank has
+a lookup, and the even one in USD. The hosts ask the bank for notices of returns, and get each one again and again.
+Their clock is a table, and reaches the real time with the last month. The checker reads the tables and the bank.
 """
 
 import collections

@@ -1,6 +1,7 @@
 """The part of Stripe's API that a payout needs, on loopback, after Stripe's public documentation.
 
-A key's first answer is stored once its endpoint has begun, and is replayed, also an error. The rate limiter comes before that.
+A key's first answer is stored once its endpoint has begun, and is replayed, also an error. The rate limiter
+comes before that.
 """
 
 import collections

@@ -1,5 +1,8 @@
 # ctest: LABEL mysql,slow TIMEOUT 600 TAKES 40
-"""The check async_replica, with real replicas of MySQL and MariaDB. faults/failover/test_lagging_replica.py has PostgreSQL."""
+"""The check async_replica, with real replicas of MySQL and MariaDB.
+
+faults/failover/test_lagging_replica.py has PostgreSQL.
+"""
 
 import pytest
 

@@ -245,7 +245,7 @@ class Worker:
             self._demand.keep_open(self._credit - self._busy, now)
 
     def _take_done(self, now: float) -> list[Item]:
-        """While the threads have work, endings gather, because each message costs the brokers as much as many endings."""
+        """While the threads have work, endings gather, because the brokers' cost is mostly for each message."""
         count, has_work = self._done.qsize(), not (self._is_draining or self._ready.empty())
         if has_work and count < (self._credit - self._concurrency) // 3 and now - self._reported_at < GATHER_S:
             return []

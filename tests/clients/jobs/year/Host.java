@@ -81,7 +81,8 @@ public class Host {
         @ItemHandler(kind = "${JOB}", concurrency = "2")
         public void send(Item item) {
             Sender sender = new Sender(transfer -> callBank(transfer, "POST"))
-                    .hold((connection, one) -> jdbc.queryForList("SELECT 1 FROM on_hold WHERE period = ? AND seller = ?",
+                    .hold((connection, one) -> jdbc.queryForList(
+                            "SELECT 1 FROM on_hold WHERE period = ? AND seller = ?",
                             one.period(), Long.valueOf(one.payee())).isEmpty() ? null : "unverified")
                     .record((connection, one, receipt) -> jdbc.update("INSERT INTO transfer VALUES (?, ?)", rowOf(one)))
                     .returned((connection, one, reason) ->
@@ -104,7 +105,8 @@ public class Host {
         }
 
         private static Object[] rowOf(Transfer one) {
-            return new Object[] {one.period(), 2 * Long.parseLong(one.payee()) - ("KRW".equals(one.currency()) ? 1 : 0)};
+            return new Object[] {one.period(),
+                2 * Long.parseLong(one.payee()) - ("KRW".equals(one.currency()) ? 1 : 0)};
         }
 
         private String callBank(Transfer one, String method) throws IOException, InterruptedException {

@@ -37,8 +37,9 @@ _REFERENCE_ALL = "SELECT lease_outbox.reference(%s, k) FROM unnest(%s::text[]) W
 _ENQUEUE_EACH = "SELECT count(lease_outbox.enqueue(%s, k, p::jsonb)) FROM unnest(%s::text[], %s::text[]) t (k, p)"
 # As leasehold_enqueue, which costs a call for each row. The release has checked the keys and the payloads.
 _ENQUEUE_EACH_MYSQL = """INSERT INTO leasehold_outbox (kind, name, payload, due_at) VALUES {}
-    ON DUPLICATE KEY UPDATE payload = IF(is_sent, payload, VALUES(payload)), due_at = IF(is_sent, due_at, VALUES(due_at)),
-    next_payload = IF(is_sent, VALUES(payload), NULL), next_due_at = IF(is_sent, VALUES(due_at), NULL)"""
+    ON DUPLICATE KEY UPDATE payload = IF(is_sent, payload, VALUES(payload)),
+    due_at = IF(is_sent, due_at, VALUES(due_at)), next_payload = IF(is_sent, VALUES(payload), NULL),
+    next_due_at = IF(is_sent, VALUES(due_at), NULL)"""
 _BEGIN_ONE_MYSQL = "UPDATE leasehold_outbox SET has_begun = true WHERE kind = %s AND name = UNHEX(%s) AND serial > 0"
 _NOT_BEGUN = {
     sql.POSTGRESQL: "SELECT 1 FROM lease_outbox.item WHERE kind = %s AND name = %s AND NOT has_begun",

@@ -26,7 +26,8 @@ class Seal:
 
     `payee` identifies a row within the period, and must not be an account number, because it appears in Kafka.
     If a payee has several rows, `amount` is an aggregate of them, such as "SUM(amount)" or "ROUND(SUM(amount))".
-    With `currency`, a payee gets one transfer for each currency, and no sum mixes them. `also` has further columns that must not change.
+    With `currency`, a payee gets one transfer for each currency, and no sum mixes them. `also` has further columns that
+    must not change.
     """
 
     _: KW_ONLY

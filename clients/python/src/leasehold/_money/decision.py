@@ -1,4 +1,4 @@
-"""What a Sender does next with a transfer. Nothing here has an effect. tests/clients/rules/transfers.txt has the rules."""
+"""What a Sender does next with a transfer. It has no effects. tests/clients/rules/transfers.txt has the rules."""
 
 import enum
 from collections.abc import Sequence

@@ -119,7 +119,7 @@ class Transfers:
         )
         found = sql.named(self._driver, query, self._run, seal, payee, self._run, payee)
         known = {name: found[name] for name in Row._fields if name in found}
-        row = Row(**known | {"state": State(found["state"])}) if found["state"] else None
+        row = Row(**known)._replace(state=State(found["state"])) if found["state"] else None
         return found["due"], row, bool(found.get("noticed")), "noticed" not in found
 
     def read_clock(self) -> int:

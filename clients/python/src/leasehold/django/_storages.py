@@ -51,7 +51,7 @@ class Storages(Store):
         """A storage that is a folder of another lists its own files, and one that several fields have lists once."""
         watched = sorted(_files.watched().items(), key=lambda pair: isinstance(pair[1], _files.Several))
         parts = [(prefix, one) for prefix, storage in watched for one in _files.members_of(storage)]
-        roots = [root for _, one in parts if (root := _files.root_of(one))]
+        roots = list(filter(None, (_files.root_of(one) for _, one in parts)))
         for at, (prefix, storage) in enumerate(parts):
             bucket, root = _files.root_of(storage) or (None, "")
             inner = tuple(path for other, path in roots if other == bucket and path != root and path.startswith(root))

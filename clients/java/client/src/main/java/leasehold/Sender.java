@@ -166,7 +166,8 @@ public final class Sender implements Handler<Item, Exception> {
             if (end.state() != TransferState.FAILED) {
                 failure.put("code", end.state().text());
             }
-            item.verdict = new Item.Verdict("fail", end.payment() > 1 ? failure.put("payment", end.payment()) : failure);
+            item.verdict = new Item.Verdict("fail",
+                    end.payment() > 1 ? failure.put("payment", end.payment()) : failure);
         } else if (!end.isDue()) {
             item.finish(Map.of("nothing_due", true));
         }

@@ -98,7 +98,8 @@ record FileCommand(Environment properties) {
     /** Java itself only tells whether both standard input and output are one. */
     private static boolean isTerminal(int descriptor) {
         try {
-            return Files.readSymbolicLink(Path.of("/proc/self/fd/" + descriptor)).toString().matches("/dev/(pts|tty).*");
+            return Files.readSymbolicLink(Path.of("/proc/self/fd/" + descriptor)).toString()
+                    .matches("/dev/(pts|tty).*");
         } catch (IOException notLinux) {
             return System.console() != null;
         }

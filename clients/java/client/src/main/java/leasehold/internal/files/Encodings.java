@@ -21,7 +21,8 @@ final class Encodings {
     }
 
     /** JSON within JSON has more backslashes. */
-    private static final Encoding JSON = new Encoding('\\', Pattern.compile("\\\\++(?:u(\\p{XDigit}{4})|([/\"])|[nrt])"),
+    private static final Encoding JSON = new Encoding('\\',
+            Pattern.compile("\\\\++(?:u(\\p{XDigit}{4})|([/\"])|[nrt])"),
             one -> one.group(1) != null ? Character.toString(Integer.parseInt(one.group(1), 16))
                     : one.group(2) != null ? one.group(2) : " ");
     private static final Encoding HTML = new Encoding('&',

@@ -75,7 +75,8 @@ final class Orphans implements Closeable {
 
     private void judge(List<String[]> page) throws Exception {
         var mentions = new Mentions(page.stream().map(row -> row[0]).toList());
-        Set<String> withoutDoubt = page.stream().map(row -> baseOf(row[0])).collect(Collectors.toCollection(HashSet::new));
+        Set<String> withoutDoubt =
+                page.stream().map(row -> baseOf(row[0])).collect(Collectors.toCollection(HashSet::new));
         Map<String, String> labels = new HashMap<>();
         values.read(row -> {
             mentions.find(row[0]).forEach(name -> labels.putIfAbsent(name, row[1]));

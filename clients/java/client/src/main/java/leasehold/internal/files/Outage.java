@@ -5,7 +5,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 
-/** Tells an outage of the store from files that fail by themselves. The rules are in tests/clients/rules/outages.txt. */
+/** Tells a store's outage from files that fail by themselves. The rules are in tests/clients/rules/outages.txt. */
 public final class Outage {
     /** So many in a row suggest an outage. */
     public static final int FAILURES = 8;

@@ -102,7 +102,8 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         ObjectNode transfers = Wire.object().put("kind", to).put("prefix", runOf(period) + "/");
         Plan plan = requireEarlier(connection, period);
         long[] count = {0};
-        Map<String, BigDecimal> totals = new TreeMap<>(plan.hasCurrency() ? Map.of() : Map.of("amount", BigDecimal.ZERO));
+        Map<String, BigDecimal> totals =
+                new TreeMap<>(plan.hasCurrency() ? Map.of() : Map.of("amount", BigDecimal.ZERO));
         forEachPage(connection, runOf(period), plan.seal(), page -> {
             for (Due due : page.stream().filter(one -> !Names.isZero(one.amount())).toList()) {
                 count[0]++;
