@@ -228,7 +228,7 @@ static enum cli_exit run_resolve(struct cli *cli) {
 
 const struct cli_command command_transfer_resolve = {
     .name = "transfer resolve",
-    .usage = "TRANSFER --sent|--not-sent|--paid-elsewhere|--returned --app-database URL --actor NAME --reason TEXT",
+    .usage = "TRANSFER --sent|--not-sent|--paid-elsewhere|--returned --actor NAME --reason TEXT",
     .summary = "settle an undecided transfer, or record a return or a payment by other means",
     .help =
         "It stores your verdict with the transfer's record, and retries its item. After --not-sent, a worker sends\n"
