@@ -241,11 +241,11 @@ const struct cli_command command_transfer_resolve = {
         "--paid-elsewhere takes a refused, returned, held, withheld or cancelled transfer. Run it first, and pay only\n"
         "if it succeeds. Without it, a later release of the period can pay the payee again.\n"
         "\n"
-        "--returned takes a transfer whose money has come back. It is then listed until you retry it or pay it by "
-        "other\n"
-        "means. If the bank's reference ends with /payment-2, leave that out of TRANSFER, and add --payment 2.\n"
+        "--returned takes a transfer whose money has come back. It is then listed until you retry it or pay it by\n"
+        "other means. If the bank's reference ends with /payment-2, leave that out of TRANSFER, and add --payment 2.\n"
         "\n"
-        "Exit code 1: the verdict does not fit the transfer's state. Needs write access to the kind's topic.\n",
+        "Exit code 1: the verdict does not fit the transfer's state. Needs --app-database, and write access to the\n"
+        "kind's topic.\n",
     .examples =
         "$ leasectl transfer resolve transfers/settlement/royalties/2026-06/17 --sent --actor ann --reason seen\n"
         "  records that the payee 17 has the money\n",
