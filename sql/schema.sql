@@ -903,6 +903,7 @@ CREATE TABLE lease.transfer_payment (
   lease text COLLATE "C" NOT NULL,
   payment integer NOT NULL,
   is_paid_elsewhere boolean NOT NULL,
+  is_disputed boolean NOT NULL DEFAULT false,
   CONSTRAINT transfer_payment_pkey PRIMARY KEY (lease, kind)
 );
 

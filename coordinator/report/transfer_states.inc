@@ -10,6 +10,7 @@ const struct transfer_state transfer_states[] = {
     {"withheld", "Withheld, and not paid", BANK_NO},
     {"dropped", "Dropped", BANK_MAYBE},
     {"sent", "Paid", BANK_YES},
+    {"disputed", NULL, BANK_MAYBE},
     {"unsent", NULL, BANK_NO},
     {"begun", NULL, BANK_MAYBE},
     {"denied", NULL, BANK_NO},
@@ -18,9 +19,9 @@ const struct transfer_state transfer_states[] = {
 };
 
 const struct transfer_verdict transfer_verdicts[] = {
-    {"sent", "sent", "undecided", "confirmed"},
+    {"sent", "sent", "undecided,disputed", "confirmed"},
     {"not_sent", "not-sent", "undecided", "denied"},
     {"paid_elsewhere", "paid-elsewhere", "returned,refused,held,unsent,denied", "confirmed"},
-    {"returned", "returned", "sent,confirmed,undecided,begun", "returned"},
+    {"returned", "returned", "sent,confirmed,undecided,begun,disputed", "returned"},
     {0},
 };

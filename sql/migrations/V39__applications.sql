@@ -40,6 +40,7 @@ CREATE TABLE lease.transfer_payment (
   lease             text COLLATE "C",
   payment           int NOT NULL,   -- one more than its returns
   is_paid_elsewhere boolean NOT NULL,
+  is_disputed       boolean NOT NULL DEFAULT false,   -- the last notice of a return had another id than the payment
   PRIMARY KEY (lease, kind)
 );
 COMMENT ON TABLE lease.transfer_payment IS 'The transfers that were returned or paid by other means, for a restore of the application''s database.';

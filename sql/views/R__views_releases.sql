@@ -86,7 +86,9 @@ CREATE OR REPLACE VIEW lease.transfer_counts AS
 COMMENT ON VIEW lease.transfer_counts IS 'How the transfers of each released period stand. Select one period: it reads all of its items.';
 
 CREATE OR REPLACE VIEW lease.dead_transfers AS
-  SELECT l.kind, l.lease, (l.health).code, l.ended_at AS since FROM lease.lease l
+  SELECT l.kind, l.lease, (l.health).code, l.ended_at AS since,
+         (SELECT p.payment - 1 FROM lease.transfer_payment p WHERE p.lease = l.lease AND p.kind = l.kind AND p.is_disputed) AS disputed_payment
+    FROM lease.lease l
    WHERE l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NOT NULL;
 COMMENT ON VIEW lease.dead_transfers IS 'The transfers that wait for an operator: refused, returned, undecided, or sent with an amount that differs.';
 
@@ -119,7 +121,7 @@ CREATE FUNCTION lease.transfer_amounts(p_kind text, p_keys json)
 RETURNS TABLE (lease text, amount text, is_paid_elsewhere boolean, state text, currency text, payment int, seal text)
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
   SELECT k.key, p.payload ->> 'amount', e.is_paid,
-         CASE WHEN e.is_paid THEN 'confirmed'
+         CASE WHEN e.is_paid THEN 'confirmed' WHEN t.is_disputed THEN 'disputed'
               ELSE coalesce((SELECT CASE WHEN l.since IS NULL AND l.payload ->> 'held' = 'true' THEN 'held'
                                          WHEN l.state = 'dead' AND (l.health).code IN ('returned', 'held') THEN (l.health).code
                                          WHEN l.state = 'dead' AND (l.health).code = 'dropped' THEN 'unsent' END

@@ -93,7 +93,7 @@ def write_page() -> str:
 
     states = "".join(
         f"| `{name}` | {one['meaning']} | {'yes' if 'is_stored' in one else 'no'} | "
-        f"`{name if name in SHOWN else 'waiting'}` |\n"
+        f"`{name if name in SHOWN else one.get('shown_as', 'waiting')}` |\n"
         for name, one in STATES.items()
     )
     verdicts = "".join(

@@ -151,9 +151,12 @@ def test_notice_that_is_repeated__does_not_reopen_the_second_payment(payroll):
     assert (attempt(), booked) == ("dead", [(REFERENCE, "closed"), (f"{REFERENCE}/payment-2", "")])
 
 
-def test_notice_with_another_id__says_so_in_the_record(payroll):
+def test_notice_with_another_id__lets_no_retry_pay(payroll):
     payroll.seal("ann 70"), payroll.release(), payroll.send(lambda _: "r-1")
-    payroll.notice(REFERENCE, "wrong", "closed"), payroll.send(lambda _: "r-2")
+    payroll.notice(REFERENCE, "wrong", "closed"), payroll.send()
+    payroll.notice(REFERENCE, "r-1")  # which is about the first payment too
+    payroll.kit.retry("transfers", REFERENCE)
+    assert (payroll.send(), record_of(payroll)) == ("", [["disputed", "70"]])
     ((detail,),) = payroll.query(f"SELECT detail FROM {leasehold._money.tables.name_of('transfer')}")
     assert "the id wrong, and the payment had r-1" in detail and detail.endswith("closed")
 

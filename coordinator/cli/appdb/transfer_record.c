@@ -124,6 +124,17 @@ bool transfer_record_resolve(struct app_db *db, const char *reference, const cha
     return is_ok;
 }
 
+bool transfer_record_end_dispute(struct app_db *db, const char *reference, bool is_returned, const char *who,
+                                 struct error *error) {
+    struct buf run = BUF_INIT;
+    const char *payee = NULL, *name = is_returned ? "transfer_dispute_returned" : "transfer_dispute_sent";
+    bool is_ok =
+        split(reference, &run, &payee, error) &&
+        app_job_query(db, embedded_query(name), (const char *const[]){buf_text(&run), payee, who}, 3, NULL, error);
+    buf_release(&run);
+    return is_ok;
+}
+
 bool transfer_record_pay(struct app_db *db, const char *reference, const struct transfer_record *record,
                          const char *currency, const char *receipt, const char *who, struct error *error) {
     struct buf run = BUF_INIT;

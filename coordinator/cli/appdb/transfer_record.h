@@ -24,6 +24,10 @@ bool transfer_record_list(struct app_db *db, const char *kind, const char *lease
 bool transfer_record_resolve(struct app_db *db, const char *reference, const char *state, const char *receipt,
                              const char *who, struct error *error) MUST_USE;
 
+/* Stores whether the bank has returned the last payment, if the transfer is disputed. */
+bool transfer_record_end_dispute(struct app_db *db, const char *reference, bool is_returned, const char *who,
+                                 struct error *error) MUST_USE;
+
 /* Records what is due as paid, unless the record has changed since it was read. `currency` may be empty. */
 bool transfer_record_pay(struct app_db *db, const char *reference, const struct transfer_record *record,
                          const char *currency, const char *receipt, const char *who, struct error *error) MUST_USE;

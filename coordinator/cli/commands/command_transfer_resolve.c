@@ -56,6 +56,13 @@ static enum cli_exit fail_in_record(struct cli *cli, const struct error *error) 
     return strcmp(error->code, "usage") == 0 ? cli_fail_usage(cli, error) : app_db_fail(cli, error);
 }
 
+/* The coordinator keeps it for a restore that loses the record. */
+static bool compose_marked(struct compose *compose, const struct arguments *arguments, const void *context,
+                           struct error *error) {
+    return word_compose_who(compose, arguments, context, error) &&
+           document_set_text(compose->data, "verdict", "paid_elsewhere");
+}
+
 /* Either verdict is stored before the retry, so the command can be repeated if the retry fails. */
 static enum cli_exit decide(struct cli *cli, struct verdict *verdict) {
     const struct buf *state = &verdict->record.state;
@@ -71,7 +78,8 @@ static enum cli_exit decide(struct cli *cli, struct verdict *verdict) {
     cli_note(cli, "%s",
              is(verdict, "sent") ? "recorded as sent; the retry only books it, and calls no bank"
                                  : "recorded as not sent; the retry sends it under a new key");
-    return word_send_command(cli, LEASE_COMMAND_RETRY, word_compose_who, NULL);
+    bool is_marked = transfer_record_is_paid_elsewhere(&verdict->record);
+    return word_send_command(cli, LEASE_COMMAND_RETRY, is_marked ? compose_marked : word_compose_who, NULL);
 }
 
 /* As lease.transfers has it. Only an item that has ended can be retried, and only its retry leaves the mark. */
@@ -90,13 +98,6 @@ static bool read_item_state(struct cli *cli, struct verdict *verdict, struct err
     db_params_release(&params);
     db_free(db);
     return is_ok;
-}
-
-/* The coordinator keeps it for a restore that loses the record. */
-static bool compose_marked(struct compose *compose, const struct arguments *arguments, const void *context,
-                           struct error *error) {
-    return word_compose_who(compose, arguments, context, error) &&
-           document_set_text(compose->data, "verdict", "paid_elsewhere");
 }
 
 /* The row of a transfer that was cancelled before its first attempt is set aside, and would be listed as unpaid. */
@@ -120,8 +121,6 @@ static enum cli_exit pay_elsewhere(struct cli *cli, struct verdict *verdict) {
     struct error error;
     if (!read_item_state(cli, verdict, &error))
         return cli_fail_with(cli, &error);
-    if (!transfer_record_read(verdict->db, verdict->reference, record, &error))
-        return fail_in_record(cli, &error);
     if (record->due.size == 0)
         return cli_fail(cli, CLI_NO, "'leasectl transfer ls' gives the names of a period's transfers",
                         "no release in this database has %s", verdict->reference);
@@ -176,8 +175,6 @@ static enum cli_exit record_return(struct cli *cli, struct verdict *verdict) {
     struct error error;
     if (!read_item_state(cli, verdict, &error))
         return cli_fail_with(cli, &error);
-    if (!transfer_record_read(verdict->db, verdict->reference, &verdict->record, &error))
-        return fail_in_record(cli, &error);
     enum cli_exit code = check_return(cli, verdict);
     if (code != CLI_YES)
         return code;
@@ -203,6 +200,26 @@ static enum cli_exit record_return(struct cli *cli, struct verdict *verdict) {
     return is_listed ? word_send_command(cli, LEASE_COMMAND_RETRY, word_compose_who, NULL) : CLI_YES;
 }
 
+/* The record is at the payment after the one that the notice is about. */
+static enum cli_exit end_dispute(struct cli *cli, struct verdict *verdict) {
+    long noticed = strtol(buf_text(&verdict->record.payment), NULL, 10) - 1;
+    bool is_returned = is(verdict, "returned");
+    struct error error;
+    if (!transfer_verdict_takes(verdict->type, "disputed") || (is_returned && verdict->payment != noticed))
+        return cli_fail(
+            cli, CLI_NO, "do not pay it yet: 'leasectl stuck --problem transfer_undecided' has the commands",
+            "payment %ld of %s was sent, and the notice of its return has another id", noticed, verdict->reference);
+    if (!transfer_record_end_dispute(verdict->db, verdict->reference, is_returned, buf_text(&verdict->who), &error) ||
+        !transfer_record_read(verdict->db, verdict->reference, &verdict->record, &error))
+        return fail_in_record(cli, &error);
+    if (!is_returned)
+        return decide(cli, verdict);
+    if (strcmp(buf_text(&verdict->record.state), "returned") != 0)
+        return fail_as_paid(cli, verdict, &verdict->record.state);
+    cli_note(cli, "recorded; the retry sends nothing, and 'leasectl stuck' then lists the transfer as returned");
+    return word_send_command(cli, LEASE_COMMAND_RETRY, word_compose_who, NULL);
+}
+
 static enum cli_exit run_resolve(struct cli *cli) {
     struct verdict verdict = {.payment = 1};
     struct error error;
@@ -214,6 +231,10 @@ static enum cli_exit run_resolve(struct cli *cli) {
                         "the transfer's record is in the application's database");
     else if (!app_db_open(cli->options.app_database, CLI_QUERY_MS, &verdict.db, &error))
         code = app_db_fail(cli, &error);
+    else if (!transfer_record_read(verdict.db, verdict.reference, &verdict.record, &error))
+        code = fail_in_record(cli, &error);
+    else if (strcmp(buf_text(&verdict.record.state), "disputed") == 0)
+        code = end_dispute(cli, &verdict);
     else
         code = is(&verdict, "paid_elsewhere") ? pay_elsewhere(cli, &verdict)
                : is(&verdict, "returned")     ? record_return(cli, &verdict)
@@ -243,6 +264,7 @@ const struct cli_command command_transfer_resolve = {
         "\n"
         "--returned takes a transfer whose money has come back. It is then listed until you retry it or pay it by\n"
         "other means. If the bank's reference ends with /payment-2, leave that out of TRANSFER, and add --payment 2.\n"
+        "If a notice of a return has another id than the payment, ask the bank, and give --returned or --sent.\n"
         "\n"
         "Exit code 1: the verdict does not fit the transfer's state. Needs --app-database, and write access to the\n"
         "kind's topic.\n",

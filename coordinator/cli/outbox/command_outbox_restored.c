@@ -78,11 +78,13 @@ static void note_row(void *context, const struct app_row *row) {
 
 /* Their items end, so that they are requested again, and a Sender books the returns that the restore has lost. */
 static bool dismiss_returned(struct outbox_action *action, const struct db_result *transfers, struct error *error) {
-    for (size_t row = 0; row < db_rows(transfers); row++)
-        if (strcmp(db_text(transfers, row, RESTORED_STATE, NULL), "returned") == 0 &&
+    for (size_t row = 0; row < db_rows(transfers); row++) {
+        const char *state = db_text(transfers, row, RESTORED_STATE, NULL);
+        if ((strcmp(state, "returned") == 0 || strcmp(state, "disputed") == 0) &&
             !outbox_action_send(action, LEASE_COMMAND_DISMISS, db_text(transfers, row, RESTORED_NAME, NULL), true,
                                 error))
             return false;
+    }
     return true;
 }
 

@@ -46,7 +46,7 @@ BEGIN
     l.health := NULL;
     IF c.verdict = 'paid_elsewhere' THEN
       INSERT INTO lease.transfer_payment VALUES (l.kind, l.lease, 1, true)
-      ON CONFLICT ON CONSTRAINT transfer_payment_pkey DO UPDATE SET is_paid_elsewhere = true;
+      ON CONFLICT ON CONSTRAINT transfer_payment_pkey DO UPDATE SET is_paid_elsewhere = true, is_disputed = false;
     END IF;
   ELSIF (l.health).job IS NOT NULL THEN
     l.health.accepted_by := CASE WHEN c.code IS NOT NULL THEN coalesce(c.holder, c.source) END;

@@ -3,11 +3,12 @@
 
 import pytest
 
+from leasectl import YES
 from outboxes import SERVERS, app_on
 from payers import application, payer_of
 from shops import mysql_shop, postgresql_shop
 from test_release import sealed
-from test_returns_and_holds import give_back, ledger, pay
+from test_returns_and_holds import dispute, give_back, ledger, pay
 from waiting import eventually
 
 WHO = ("--actor", "ann", "--reason", "a test")
@@ -170,3 +171,22 @@ def test_database_that_has_moved__releases_once_it_is_allowed(month, request, tm
             month.await_counts(sent=3)
             month.payer.stop()
         month.payer = request.getfixturevalue("payer")
+
+
+def test_restore_from_before_a_notice_with_another_id__pays_nobody_again(month):
+    pay(month, {"open": 1, "kept": 2}, "yes")
+    dump = month.app.dump()
+    dispute(month, "open", "kept")
+    month.follow(*month.problems("transfer_undecided", "/kept"), "--sent")
+    month.await_counts(sent=1, undecided=1)
+    eventually(lambda: len(month.app.keys(f"kind = '{month.kind}'")) == 1, 60, every=0.2)
+
+    restore(month, dump)
+    month.payer.work(month.kind, "yes")
+    eventually(lambda: [len(one) for one in ledger(month)] == [3, 2], 60, every=0.2)
+    month.await_counts(sent=1, undecided=1)
+    month.ctl("retry", f"{month.kind}/{month.run}/open", *WHO).check(YES)
+    month.await_counts(sent=1, undecided=1)
+    assert month.received() == {"open": [1], "kept": [2]}
+    month.follow(*month.problems("transfer_undecided"), "--returned")
+    month.await_counts(sent=1, returned=1)

@@ -62,6 +62,31 @@ def test_return__is_listed_and_sent_again_once_although_its_notice_repeats(month
     month.await_counts(sent=2, returned=1)
 
 
+def dispute(month, *payees):
+    for payee in payees:
+        month.payer.notice(month.kind, f"{month.run}/{payee}", "another-id")
+    month.await_counts(undecided=len(payees))
+
+
+def test_notice_with_another_id__pays_nobody_until_an_operator_has_asked_the_bank(month):
+    pay(month, {"back": 1, "kept": 2}, "yes")
+    dispute(month, "back", "kept")
+    assert "the notice has the id another-id" in unpaid(month)["kept"][1]
+    month.ctl("retry", f"{month.kind}/{month.run}/kept", *WHO).check(YES)
+    for words in (["--not-sent"], ["--paid-elsewhere"], ["--returned", "--payment", "2"]):
+        assert "has another id" in resolve(month, "kept", *words).check(NO).err
+    month.await_counts(undecided=2)
+
+    month.follow(*month.problems("transfer_undecided", "/kept"), "--sent")
+    month.follow(*month.problems("transfer_undecided", "/back"), "--returned")
+    month.await_counts(sent=1, returned=1)
+    assert month.received() == {"back": [1], "kept": [2]}
+    month.follow(*month.problems("transfer_returned"), "retry")
+    month.await_counts(sent=2)
+    assert month.received() == {"back": [1], "back/payment-2": [1], "kept": [2]}
+    assert ledger(month) == [["back", "back/payment-2", "kept", "kept/payment-2"], ["back", "kept"]]
+
+
 def test_return_of_an_undecided_transfer__is_booked_as_a_payment_and_a_return(month):
     sealed(month, {"ann": 1})
     month.bank.fate = lambda _: "unanswered"

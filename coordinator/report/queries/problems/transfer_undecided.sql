@@ -1,8 +1,15 @@
-SELECT kind || '/' || lease AS subject, since, 'the bank may or may not have made it, so it is not sent again by itself' AS cause,
+SELECT kind || '/' || lease AS subject, since,
+       CASE WHEN disputed_payment IS NULL THEN 'the bank may or may not have made it, so it is not sent again by itself'
+            ELSE 'a notice says that the bank has returned it, but has another id than the payment; '
+                 '''leasectl transfer ls'' with --app-database gives both ids' END AS cause,
        'leasectl show ' || item AS command,
-       lease.choice('if the bank shows that it has made the transfer; add its id there as --receipt', format(resolve, item, '--sent'))
-       || lease.choice('if no paused worker can still send it, and it is not on a statement that covers its last attempt; '
-                       'a wrong verdict pays twice', format(resolve, item, '--not-sent')) AS choices
+       CASE WHEN disputed_payment IS NULL
+            THEN lease.choice('if the bank shows that it has made the transfer; add its id there as --receipt', format(resolve, item, '--sent'))
+                 || lease.choice('if no paused worker can still send it, and it is not on a statement that covers its last attempt; '
+                                 'a wrong verdict pays twice', format(resolve, item, '--not-sent'))
+            ELSE lease.choice('if the bank shows that the money has come back; a wrong verdict pays twice',
+                              format(resolve, item, '--returned --payment ' || disputed_payment))
+                 || lease.choice('if the bank shows that the payee still has the money', format(resolve, item, '--sent')) END AS choices
   FROM lease.dead_transfers,
        LATERAL (SELECT lease.shell_word(kind || '/' || lease),
                        'leasectl transfer resolve %s %s --app-database URL --actor NAME --reason TEXT') AS words (item, resolve)

@@ -8,6 +8,7 @@ from typing import NamedTuple
 from .. import _say as say
 from .states import PAID, PERHAPS_PAID, State, Verdict
 
+NOTICE_ID_CHARACTERS = 200
 SENDS_MAX = 25  # under one key, with an unknown result; with the delays, that takes an hour and a half
 
 
@@ -100,6 +101,8 @@ def begin(row: Row, facts: Facts) -> Step:
         return Step(row._replace(detail=say.OTHER_AMOUNT_DUE(row.amount, facts.due)), State.DIFFERS)
     if row.state is State.SENT:
         return Step(row, State.SENT)
+    if row.state is State.DISPUTED:
+        return Step(row, State.DISPUTED)
     if not facts.is_in_outbox:
         return Step(None, State.HELD if row.state is State.HELD else State.FAILED)
     if row.state not in PERHAPS_PAID:
@@ -139,10 +142,18 @@ def booked(step: Step, facts: Facts) -> Row:
     assert notice
     amount = facts.due if facts.due and Decimal(facts.due) else row.amount
     verdict = Verdict.PAID_ELSEWHERE.value if notice.sequel is State.CONFIRMED else None
-    is_other = not notice.is_certain and row.receipt and row.receipt != notice.receipt
-    detail = say.RETURN_OF_OTHER_ID(notice.receipt, row.receipt, notice.reason)[:1000] if is_other else notice.reason
-    following = Row(notice.sequel, amount, row.fence, detail=detail or None, generation=row.generation)
+    following = Row(notice.sequel, amount, row.fence, detail=notice.reason or None, generation=row.generation)
+    if not notice.is_certain and row.receipt and not is_named(row, notice.receipt):
+        detail = say.RETURN_OF_OTHER_ID(notice.receipt, row.receipt, notice.reason)[:1000]
+        following = following._replace(state=State.DISPUTED, detail=detail)
+    if following.state is State.DISPUTED:  # the payment may stand
+        following = following._replace(amount=row.amount, receipt=row.receipt)
     return following._replace(currency=row.currency, payment=row.payment + 1, verdict=verdict)
+
+
+def is_named(row: Row, receipt: str) -> bool:
+    """Whether a notice with that id is about the record's present payment."""
+    return row.state in PAID and row.receipt is not None and row.receipt[:NOTICE_ID_CHARACTERS] == receipt
 
 
 def notice_of(row: Row, facts: Facts) -> Notice | None:
@@ -150,7 +161,7 @@ def notice_of(row: Row, facts: Facts) -> Notice | None:
     is_by_bank = row.verdict != Verdict.PAID_ELSEWHERE.value
     is_plain = is_by_bank and (row.key_number == 0 or (row.state in PAID and not row.receipt))
     own = sorted((one for one in facts.notices if one.payment == row.payment), key=lambda one: not one.is_certain)
-    return next((one for one in own if one.is_certain or is_plain or one.receipt == row.receipt), None)
+    return next((one for one in own if one.is_certain or is_plain or is_named(row, one.receipt)), None)
 
 
 def _open(row: Row, facts: Facts) -> Step:

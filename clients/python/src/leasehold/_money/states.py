@@ -14,6 +14,7 @@ class State(enum.Enum):
     WITHHELD = "withheld"
     DROPPED = "dropped"
     SENT = "sent"
+    DISPUTED = "disputed"
     UNSENT = "unsent"
     BEGUN = "begun"
     DENIED = "denied"
@@ -28,4 +29,4 @@ class Verdict(enum.Enum):
 
 
 PAID = (State.SENT, State.CONFIRMED)
-PERHAPS_PAID = (State.UNDECIDED, State.BEGUN)
+PERHAPS_PAID = (State.UNDECIDED, State.DISPUTED, State.BEGUN)

@@ -51,6 +51,9 @@ record Decision(String due, String currency, boolean isInOutbox, boolean isRetry
             return notice != null ? call(row, Call.RETURNED, false) : !differs(row) ? end(row, TransferState.SENT)
                     : end(row.noting(Say.OTHER_AMOUNT_DUE.of(row.amount(), due)), TransferState.DIFFERS);
         }
+        if (row.state() == TransferState.DISPUTED) {
+            return end(row, TransferState.DISPUTED);
+        }
         if (!isInOutbox) {
             return end(null, row.state() == TransferState.HELD ? TransferState.HELD : TransferState.FAILED);
         }
@@ -95,11 +98,13 @@ record Decision(String due, String currency, boolean isInOutbox, boolean isRetry
             return row.in(TransferState.SENT).noting(null);
         }
         Notice notice = noticeOf(row);
-        String detail = notice.isCertain() || row.receipt() == null || row.receipt().equals(notice.receipt())
-                ? notice.reason()
+        boolean isOther = !notice.isCertain() && row.receipt() != null && !row.isNamedBy(notice.receipt());
+        String detail = !isOther ? notice.reason()
                 : Wire.reason(Say.RETURN_OF_OTHER_ID.of(notice.receipt(), row.receipt(), notice.reason()), 1000);
-        return new TransferRow(notice.sequel(), due != null && signOf(due) != 0 ? due : row.amount(), row.fence(), 0, 0,
-                0, null, detail.isEmpty() ? null : detail, row.generation(), row.currency(),
+        boolean mayStand = isOther || notice.sequel() == TransferState.DISPUTED;
+        return new TransferRow(mayStand ? TransferState.DISPUTED : notice.sequel(),
+                !mayStand && due != null && signOf(due) != 0 ? due : row.amount(), row.fence(), 0, 0, 0,
+                mayStand ? row.receipt() : null, detail.isEmpty() ? null : detail, row.generation(), row.currency(),
                 row.payment() + 1, null, notice.sequel() == TransferState.CONFIRMED ? Verdict.PAID_ELSEWHERE : null);
     }
 
@@ -108,7 +113,7 @@ record Decision(String due, String currency, boolean isInOutbox, boolean isRetry
         boolean isPlain = row.verdict() != Verdict.PAID_ELSEWHERE
                 && (row.keyNumber() == 0 || row.state().bank == Bank.YES && row.receipt() == null);
         return notices.stream().filter(one -> one.payment() == row.payment())
-                .filter(one -> one.isCertain() || isPlain || one.receipt().equals(row.receipt()))
+                .filter(one -> one.isCertain() || isPlain || row.isNamedBy(one.receipt()))
                 .min(Comparator.comparing(one -> !one.isCertain())).orElse(null);
     }
 

@@ -13,13 +13,11 @@ import leasehold.internal.text.Say;
 
 /** Stores a notice that the bank has returned a payment. A Sender decides what it means. */
 public record Returns(Outbox outbox, TransferTables tables) {
-    private static final int RECEIPT_CHARACTERS = 200;
-
     public void record(Connection connection, String reference, String bankId, String reason) throws SQLException {
         if (bankId == null || bankId.isBlank()) {
             throw new IllegalArgumentException(Say.RETURN_WITHOUT_RECEIPT.of());
         }
-        String receipt = Wire.reason(bankId, RECEIPT_CHARACTERS);
+        String receipt = Wire.reason(bankId, TransferRow.NOTICE_ID_CHARACTERS);
         String[] names = reference.split("/", 4);
         String run = String.join("/", List.of(names).subList(0, names.length - 1));
         String seal = names.length < 4 ? null : tables.readSeal(connection, run);
@@ -35,8 +33,7 @@ public record Returns(Outbox outbox, TransferTables tables) {
             }
             List<Notice> known = tables.readNotices(connection, run, key).stream()
                     .filter(one -> one.receipt().equals(receipt)).toList();
-            boolean isLatest = known.isEmpty() && row.receipt() != null // even if the caller has made the reference
-                    && receipt.equals(Wire.reason(row.receipt(), RECEIPT_CHARACTERS));
+            boolean isLatest = known.isEmpty() && row.isNamedBy(receipt); // even if the caller has made the reference
             int payment = isLatest ? row.payment() : reading.getValue();
             if (known.stream().noneMatch(one -> one.payment() >= payment)) {
                 String amount = found.due() == null || Names.isZero(found.due()) ? row.amount() : found.due();

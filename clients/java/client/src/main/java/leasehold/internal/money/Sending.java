@@ -40,6 +40,7 @@ public final class Sending {
             TransferState.REFUSED, Say.TRANSFER_REFUSED.of(),
             TransferState.RETURNED, Say.TRANSFER_RETURNED.of(),
             TransferState.UNDECIDED, Say.TRANSFER_UNDECIDED.of(),
+            TransferState.DISPUTED, Say.TRANSFER_DISPUTED.of(),
             TransferState.DIFFERS, Say.TRANSFER_DIFFERS.of(),
             TransferState.HELD, Say.TRANSFER_HELD.of(),
             TransferState.WITHHELD, Say.TRANSFER_WITHHELD.of(),

@@ -1,5 +1,7 @@
 package leasehold.internal.money;
 
+import leasehold.internal.link.Wire;
+
 /**
  * A transfer's record. Release 0.6.0 had the columns up to {@code generation}.
  *
@@ -8,6 +10,7 @@ package leasehold.internal.money;
 public record TransferRow(TransferState state, String amount, long fence, int keyNumber, int sends, int failures,
         String receipt, String detail, long generation, String currency, int payment, Long keyedAt,
         TransferState.Verdict verdict) {
+    static final int NOTICE_ID_CHARACTERS = 200;
     static final TransferRow NONE =
             new TransferRow(TransferState.UNSENT, "0", 0, 0, 0, 0, null, null, 0, null, 1, null, null);
 
@@ -45,6 +48,12 @@ public record TransferRow(TransferState state, String amount, long fence, int ke
     TransferRow keyed(Long at) {
         return new TransferRow(state, amount, fence, keyNumber, sends, failures, receipt, detail, generation, currency,
                 payment, at, verdict);
+    }
+
+    /** Whether a notice with that id is about the present payment. */
+    boolean isNamedBy(String id) {
+        return state.bank == TransferState.Bank.YES && receipt != null
+                && Wire.reason(receipt, NOTICE_ID_CHARACTERS).equals(id);
     }
 
     String describeAmount() {

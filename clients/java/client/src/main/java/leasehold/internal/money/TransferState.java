@@ -14,6 +14,7 @@ public enum TransferState {
     WITHHELD(Bank.NO),
     DROPPED(Bank.MAYBE),
     SENT(Bank.YES),
+    DISPUTED(Bank.MAYBE),
     UNSENT(Bank.NO),
     BEGUN(Bank.MAYBE),
     DENIED(Bank.NO),

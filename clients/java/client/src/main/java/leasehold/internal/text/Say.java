@@ -125,12 +125,13 @@ public interface Say {
     Message CURRENCIES_MANY = new Message(null, "has more than {0} currencies: check the seal's currency column");
     Message AMOUNT_NEGATIVE = new Message(null, "its amount is negative");
     Message OTHER_AMOUNT_DUE = new Message(null, "{0} was sent, and {1} is due");
+    Message TRANSFER_DISPUTED = new Message(null, "a notice says that the bank has returned it, but has another id than the payment");
     Message TRANSFER_HELD = new Message(null, "not sent yet, because the application holds it; its record has the reason");
     Message TRANSFER_CANCELLED = new Message(null, "not sent, because the application has cancelled it; its record has the reason");
     Message HELD_WHILE_OPEN = new Message(null, "the application holds it, so it is not repeated yet; its record has the reason");
     Message KEYS_LAST_SHORT = new Message(null, "a bank must remember its keys for at least {0} seconds, not {1}");
     Message RETURN_WITHOUT_RECEIPT = new Message(null, "a return needs the bank's id of the payment");
-    Message RETURN_OF_OTHER_ID = new Message(null, "the notice has the id {0}, and the payment had {1}, so ask the bank whether it was returned: {2}");
+    Message RETURN_OF_OTHER_ID = new Message(null, "the notice has the id {0}, and the payment had {1}: {2}");
     Message RETURN_OF_UNKNOWN = new Message(null, "no transfer in this database has the reference {0}");
     Message TRANSFER_WITHHELD = new Message(null, "not sent, because its period is being redone or was closed");
     Message NO_TRANSFER = new Message(null, "this is no transfer: only a release may enqueue items of this kind");
