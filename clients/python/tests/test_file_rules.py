@@ -143,6 +143,12 @@ def test_mention(name, text, answer):
     assert answer == "no" or re.fullmatch(".*".join(map(re.escape, pattern.split("%"))), text)
 
 
+@pytest.mark.parametrize(("value", "name", "answer"), rows("bytes", 3))
+def test_bytes(value, name, answer):
+    text = files.mentions.text_in(bytes.fromhex(value), name.isascii())
+    assert answer == ("refused" if text is None else "yes" if files.mentions.Mentions([name]).find(text) else "no")
+
+
 def select(settings, schemas):
     found = [
         files.catalog.Place(f"{one.strip('!')}.t.c", "", "", "hidden" if "!" in one else None, one.startswith("own"))

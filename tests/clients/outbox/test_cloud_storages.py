@@ -14,23 +14,21 @@ from java_client import ROOT
 from processes import Child, free_port, run
 from waiting import eventually
 
-LIBRARIES = [STORAGES, "django==5.2.*", "confluent-kafka==2.16.2", "boto3==1.45.11", "google-cloud-storage==3.18.2"]
-LIBRARIES += [
-    "azure-storage-blob==12.31.1",
-    "moto[s3]==5.2.7",
-    "flask",
-    "flask-cors",
-    "gcp-storage-emulator==2026.7.19",
-]
+LIBRARIES = [STORAGES, "django==5.2.*", "confluent-kafka==2.16.2"]
+OF_CLOUD = {
+    "s3": ["boto3==1.45.11", "moto[s3]==5.2.7", "flask", "flask-cors"],
+    "google": ["google-cloud-storage==3.18.2", "gcp-storage-emulator==2026.7.19"],
+    "azure": ["azure-storage-blob==12.31.1"],
+}
 AZURITE = "azurite@3.35.0"
 
 
-def programs():
+def programs(cloud="s3"):
     def install(folder):
         run([sys.executable, "-m", "venv", folder])
-        run([folder / "bin/pip", "install", "--quiet", *LIBRARIES])
+        run([folder / "bin/pip", "install", "--quiet", "--no-compile", *LIBRARIES, *OF_CLOUD[cloud]])
 
-    return cached("clouds-1", install) / "bin"
+    return cached(f"cloud-{cloud}-1", install) / "bin"
 
 
 def azurite():
@@ -39,7 +37,7 @@ def azurite():
 
 
 def emulator(cloud, port):
-    python = programs() / "python"
+    python = programs(cloud) / "python"
     if cloud == "s3":
         return [python, "-m", "moto.server", "-H", "127.0.0.1", "-p", port]
     if cloud == "google":
@@ -64,5 +62,5 @@ def test_storage(tmp_path, cloud, location):
         server = Child(cloud, emulator(cloud, port), tmp_path / "log", env=environment, cwd=tmp_path).start()
         ending.callback(server.kill)
         eventually(lambda: listens(port), 120, "the emulator listens")
-        said = run([programs() / "python", "-B", Path(__file__).parent / "hosts/clouds.py"], env=environment)
+        said = run([programs(cloud) / "python", "-B", Path(__file__).parent / "hosts/clouds.py"], env=environment)
     assert "Ran 7 tests" in said

@@ -88,6 +88,14 @@ def test_project(request, bare_place, tmp_path, server, django):
             assert done.returncode == 0 and re.search(r"Ran [1-9]\d* test", done.stderr), done.stderr[-20000:]
 
 
+def test_barriers_of_static_files_and_of_storages_by_row(request, tmp_path):
+    with shop_on("sqlite", request) as shop, shop_on("sqlite", request) as other:
+        databases = json.dumps({"default": settings_of(shop), "other": settings_of(other)})
+        environment = {"DATABASES": databases, "STORES": str(tmp_path), "GUARD_SCRIPT": str(tmp_path / "guard.sql")}
+        command = [*python(), "-m", "django", "test", "--settings=settings", "-k", "static_files", "-k", "by_row"]
+        assert "Ran 2 tests" in run(command, cwd=PROJECT, env=environment)
+
+
 def test_readme__registers_its_model(tmp_path):
     model = snippet("README.md", "model")
     (tmp_path / "files").mkdir()

@@ -265,6 +265,8 @@ def test_orphan__is_kept_by_its_name_in_any_encoding(site):
     with site.connect() as connection:
         naive = leasehold.Columns(leasehold.Column("document.file", key=lambda url: url.removeprefix(CDN)))
         assert naive(connection, [*spelled, "u/9/face.png"]).keys() == {*spelled} - {"docs/flat.png"}
+        without_the_old_host = leasehold.Columns(leasehold.Column("document.file", key=leasehold.url_key(CDN)))
+        assert list(without_the_old_host(connection, ["docs/moved.png", "backup/a.sql"])) == ["docs/moved.png"]
     site.put(".quarantine/docs/moved.png"), (site.path / "docs/moved.png").unlink()
     assert "and restore it" in findings(leasehold.url_key(CDN), confirm=lambda _: False)["mentioned", "docs/moved.png"]
     found = findings(leasehold.url_key(CDN, "https://old.example"))
@@ -278,7 +280,12 @@ def test_columns__are_read_whatever_their_type_or_refused(site):
         kinds = {"longblob": text, "json": "JSON_ARRAY('사진 1.png')"}
     else:
         large = f"lo_from_bytea(0, convert_to({text}, 'UTF8'))"
-        kinds = {"oid": large, "text": f"{large}::text", "bytea": f"convert_to({text}, 'UTF8')"}
+        kinds = {
+            "oid": large,
+            "bigint": f"{large}::bigint",
+            "text": f"{large}::text",
+            "bytea": f"convert_to({text}, 'UTF8')",
+        }
         kinds |= {"text[]": "ARRAY['사진 1.png', 'b']", "jsonb": "to_jsonb('사진 1.png'::text)"}
     site.put("사진 1.png", "orphan.png", "used"), site.use("used")
     for sort, value in kinds.items():
@@ -286,7 +293,7 @@ def test_columns__are_read_whatever_their_type_or_refused(site):
         if sort in ("oid", "text"):
             site.app.query("INSERT INTO post VALUES ('4000000000')")  # its large object is gone
             assert ("column", "post.body") in report(site, site.deleter())
-        for contains in {True, sort in ("longblob", "text", "bytea")}:
+        for contains in {True, sort in ("longblob", "text", "bytea", "bigint")}:
             column = leasehold.Column("post.body", contains=contains)
             with site.connect() as connection:
                 assert list(leasehold.Columns(column)(connection, ["사진 1.png", "orphan.png"])) == ["사진 1.png"]
@@ -294,12 +301,25 @@ def test_columns__are_read_whatever_their_type_or_refused(site):
             assert (list(of_type(found, "orphan")), of_type(found, "missing")) == (["orphan.png"], {}), sort
         site.app.query("DROP TABLE post")
     zipped = ("blob", "UNHEX('1f8b08')") if site.app.is_mysql else ("bytea", "decode('1f8b08', 'hex')")
-    for sort, value in zipped, ("bigint", "1"):
-        site.app.query(f"CREATE TABLE post (body {sort})"), site.app.query(f"INSERT INTO post VALUES ({value})")
-        refusal = pytest.raises(leasehold.LeaseError, match="post.body cannot be checked.*(UTF-8|no text)")
-        with refusal, site.connect() as connection:
-            leasehold.Columns(leasehold.Column("post.body", contains=True))(connection, ["orphan.png"])
-        site.app.query("DROP TABLE post")
+    with pytest.raises(leasehold.LeaseError, match="post.body cannot be checked.*UTF-8"):
+        kept_by(site, *zipped, "orphan.png")
+
+
+def kept_by(site, sort, value, *keys):
+    site.app.query("DROP TABLE IF EXISTS post"), site.app.query(f"CREATE TABLE post (body {sort})")
+    site.app.query(f"INSERT INTO post VALUES ({value})")
+    with site.connect() as connection:
+        return list(leasehold.Columns(leasehold.Column("post.body", contains=True))(connection, list(keys)))
+
+
+def test_columns_of_numbers_or_of_another_charset__stop_no_worker_that_can_read_them(site, caplog):
+    assert kept_by(site, "int", "1234", "1234", "77") == ["1234"]
+    assert "post.body holds numbers or times" in caplog.text
+    if site.app.is_mysql:
+        korean = f"UNHEX('{'사진 /a.png'.encode('euc-kr').hex()}')"
+        assert kept_by(site, "blob", korean, "a.png", "b.png") == ["a.png"]
+        with pytest.raises(leasehold.LeaseError, match="post.body cannot be checked.*UTF-8"):
+            kept_by(site, "blob", korean, "사진.png")
 
 
 @pytest.mark.parametrize("server", SERVERS)

@@ -31,6 +31,11 @@ def test_file_kind_on_a_server(request, small_place, server, boot, level):
     assert small_place.database.query(split) == [(0,)]
 
 
+def test_barriers_of_columns_and_erasure(request, small_place):
+    methods = "keepsWhatALobOrAnotherSpellingNames", "testsItsStoreAndErases"
+    assert on_a_server(request, small_place, "postgresql", 3, "READ_COMMITTED", "FileKindTest", *methods) == 2
+
+
 def test_file_kind_on_h2_without_the_kit(tmp_path):
     assert junit(4, "WithoutAnOutbox", {"STORE": str(tmp_path)}, "FileKindTest") == 1
 
@@ -40,7 +45,7 @@ def test_start_names_a_missing_quarantine(tmp_path, silence):
     assert junit(4, "WithoutAQuarantine", {"STORE": str(tmp_path)} | silence, "FileKindTest") == 1
 
 
-def on_a_server(request, small_place, server, boot, level, source):
+def on_a_server(request, small_place, server, boot, level, source, *methods):
     small_place.coordinator().start()
     for kind in "files", "race":
         small_place.ctl("kind", "add", kind, "--mode", "pool", "--bundle", "100")
@@ -56,7 +61,7 @@ def on_a_server(request, small_place, server, boot, level, source):
             "LOCK_WAITS": lock_waits(app),
             "STORE": str(request.getfixturevalue("tmp_path") / "store"),
         }
-        return junit(boot, "OnServer", environment, source)
+        return junit(boot, "OnServer", environment, source, methods)
 
 
 @pytest.mark.parametrize("boot", [3, 4])

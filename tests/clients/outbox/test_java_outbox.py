@@ -10,9 +10,10 @@ from shops import shop_on
 from spring_builds import kit, libraries, run_junit, starter
 
 
-def junit(boot, name, environment, source="OutboxTest"):
+def junit(boot, name, environment, source="OutboxTest", methods=()):
     sources = [Path(__file__).parent / f"java/{one}.java" for one in (source, "Misplaced")]
-    return run_junit(sources, starter() + kit() + libraries(boot), [f"{source}${name}"], environment)
+    tests = [f"{source}${name}#{method}" for method in methods] or [f"{source}${name}"]
+    return run_junit(sources, starter() + kit() + libraries(boot), tests, environment)
 
 
 @pytest.mark.parametrize(("server", "boot"), [("postgresql", 4), ("any_mysql", 3)])

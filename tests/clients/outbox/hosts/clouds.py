@@ -1,5 +1,6 @@
 """A model in a cloud's storage, for test_cloud_storages.py. The emulator is at ADDRESS."""
 
+import importlib
 import io
 import os
 import unittest
@@ -13,7 +14,6 @@ from django.core.files.base import ContentFile
 from django.core.files.storage import default_storage, storages
 from django.core.management import CommandError, call_command
 from django.db import connection, models
-from google.auth.credentials import AnonymousCredentials
 
 import leasehold.testing
 
@@ -22,9 +22,11 @@ ROOT = f"{os.environ['LOCATION']}/".lstrip("/")
 AZURE = f"DefaultEndpointsProtocol=http;AccountName=shop;AccountKey=c2VjcmV0;BlobEndpoint={ADDRESS}/shop"
 BACKEND, OPTIONS = {
     "s3": ("s3.S3Storage", {"endpoint_url": ADDRESS, "access_key": "x", "secret_key": "x", "region_name": "us-east-1"}),
-    "google": ("gcloud.GoogleCloudStorage", {"credentials": AnonymousCredentials(), "project_id": "shop"}),
+    "google": ("gcloud.GoogleCloudStorage", {"project_id": "shop"}),
     "azure": ("azure_storage.AzureStorage", {"connection_string": AZURE}),
 }[CLOUD]
+if CLOUD == "google":
+    OPTIONS["credentials"] = importlib.import_module("google.auth.credentials").AnonymousCredentials()
 OPTIONS |= {"azure_container" if CLOUD == "azure" else "bucket_name": "files", "location": os.environ["LOCATION"]}
 ACLS = {"default": "public-read", "private": "private"}
 settings.configure(

@@ -82,6 +82,7 @@ abstract class FileKindTest {
     /** It is down, or slow, for the files whose keys are numbers. */
     record Flaky(Store real) implements Store {
         static final AtomicInteger FAILURES = new AtomicInteger();
+        static final ThreadLocal<Integer> IN_A_ROW = ThreadLocal.withInitial(() -> 0);
         static volatile boolean isDown;
         static volatile int delayMs;
 
@@ -101,7 +102,8 @@ abstract class FileKindTest {
 
         @Override
         public void move(String source, String target) throws Exception {
-            if (source.matches("\\d+") && isDown) {
+            if (source.matches("\\d+") && (isDown || IN_A_ROW.get() % 8 != 0)) { // fewer would be bad files
+                IN_A_ROW.set(IN_A_ROW.get() + 1);
                 throw new IOException("failure " + FAILURES.incrementAndGet());
             }
             Thread.sleep(source.matches("\\d+") ? delayMs : 0);
@@ -352,8 +354,19 @@ abstract class FileKindTest {
             endDelays();
             assertTrue(stored().containsAll(List.of("in draft é.png", "my photo.png")));
             assertTrue(report(new Deleter(columns, Store.of(FOLDER))).contains("mentioned docs/moved.png"));
-            assertThrows(LeaseException.class,
-                    () -> report(new Deleter(columns.containing("post.id"), Store.of(FOLDER))));
+            assertEquals(List.of("3", "docs/moved.png"), keptBy(new FileColumns().containing("post.id")
+                    .holding("post.cover", FileColumns.urlKey(CDN)), "3", "4", "docs/moved.png", "backup/a.sql"));
+            if (!TABLE.contains(".")) {
+                jdbc.execute("CREATE TABLE old_post AS SELECT UNHEX('b0a1202f612e706e67') AS body");
+                var inEucKr = new FileColumns().containing("old_post.body");
+                assertEquals(List.of("a.png"), keptBy(inEucKr, "a.png", "b.png"));
+                assertThrows(LeaseException.class, () -> keptBy(inEucKr, "é.png"));
+            }
+        }
+
+        List<String> keptBy(FileColumns columns, String... keys) {
+            return jdbc.execute((java.sql.Connection connection) ->
+                    columns.find(connection, List.of(keys)).stream().map(one -> one.getKey()).sorted().toList());
         }
 
         @Test

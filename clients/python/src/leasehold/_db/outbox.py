@@ -68,14 +68,15 @@ _WANTED_BACK_IN = {
         now="UTC_TIMESTAMP(6)",
     ),
 }
-_HAS_FATE = {
-    sql.POSTGRESQL: "SELECT 1 FROM lease_outbox.fate WHERE kind = %s AND name = %s",
-    sql.MYSQL: "SELECT 1 FROM leasehold_fate WHERE kind = %s AND name = UNHEX(%s)",
-}
-_HAS_ROW = {
-    sql.POSTGRESQL: "SELECT 1 FROM lease_outbox.item WHERE kind = %s AND name = %s",
-    sql.MYSQL: "SELECT 1 FROM leasehold_outbox WHERE kind = %s AND name = UNHEX(%s)",
-}
+
+
+def _has(connection: sql.Connection, table: str, mysql_table: str, kind: str, key: str) -> bool:
+    with _dialect_of(connection) as dialect:
+        if dialect == sql.MYSQL:
+            query, key = f"SELECT 1 FROM {mysql_table} WHERE kind = %s AND name = UNHEX(%s)", key.encode().hex()
+        else:
+            query = f"SELECT 1 FROM {table} WHERE kind = %s AND name = %s"
+        return bool(sql.rows(connection, query, [kind, key]))
 
 
 def current() -> _backend.Outboxes:
@@ -204,10 +205,7 @@ class _Tables:
         _call(connection, "remember", kind, keys, fate, reason)
 
     def has_fate(self, connection: sql.Connection, kind: str, key: str) -> bool:
-        with _dialect_of(connection) as dialect:
-            return bool(
-                sql.rows(connection, _HAS_FATE[dialect], [kind, key.encode().hex() if dialect == sql.MYSQL else key])
-            )
+        return _has(connection, "lease_outbox.fate", "leasehold_fate", kind, key)
 
     def keys(self, connection: sql.Connection, kind: str) -> Iterator[str]:
         with _dialect_of(connection) as dialect:
@@ -217,9 +215,7 @@ class _Tables:
                 yield from (sql.text_of(key) for (key,) in rows)
 
     def has_row(self, connection: sql.Connection, kind: str, key: str) -> bool:
-        with _dialect_of(connection) as dialect:
-            name = key.encode().hex() if dialect == sql.MYSQL else key
-            return bool(sql.rows(connection, _HAS_ROW[dialect], [kind, name]))
+        return _has(connection, "lease_outbox.item", "leasehold_outbox", kind, key)
 
     def lock_sent(self, connection: sql.Connection, kind: str, keys: list[str]) -> list[str]:
         with _dialect_of(connection) as dialect:

@@ -23,7 +23,7 @@ POSTGRESQL = """
            CASE WHEN pg_table_is_visible(c.oid) THEN 'own' END,
            CASE WHEN q.is_object OR t.typcategory = 'A' OR t.typname ~ '^(jsonb?|xml|hstore)$' THEN 'compound'
                 WHEN t.typcategory IN ('B', 'D', 'N', 'T') THEN 'scalar' END,
-           CASE WHEN q.is_object OR t.typcategory = 'S' THEN replace(
+           CASE WHEN q.is_object OR t.typcategory = 'S' OR t.typname = 'int8' THEN replace(
              'CASE WHEN octet_length(@) <= 10 AND @ COLLATE "C" ~ ''^[0-9]+$'' THEN concat_ws('' '', @, ('
              || 'SELECT convert_from(lo_get(l_o.oid), ''UTF8'') FROM pg_largeobject_metadata l_o'
              || ' WHERE l_o.oid = least(@::bigint, 4294967295)::oid)) ELSE @ END', '@', q.name || '::text') END

@@ -1,7 +1,7 @@
 """The columns that name files, and the check of keys against them."""
 
 import re
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Literal, NamedTuple
 
@@ -11,8 +11,9 @@ from .._db.stream import stream
 from .._errors import LeaseError
 from . import catalog
 from .catalog import Place
-from .mentions import Mentions, like_pattern
-from .scope import Scope
+from .mentions import Mentions, like_pattern, text_in
+from .scope import Scope, warn_once
+from .urls import Urls
 
 _NAMES_PER_QUERY = 1000  # for more, one pass over the column is cheaper than many that may lack an index
 _PATTERNS_PER_QUERY = 10  # the server reads each text once for each; for more, we search it faster ourselves
@@ -52,11 +53,11 @@ class Column:
         return catalog.places_of(connection, self._schema, self._table, self._column)
 
     def _select(self, connection: sql.Connection, scope: Scope) -> list[Place]:
-        places = self._places(connection)
-        if self._contains:
-            obstacles = {"scalar": say.COLUMN_NOT_TEXTUAL()}
-            places = [place._replace(obstacle=place.obstacle or obstacles.get(place.sort or "")) for place in places]
-        return scope.select(self._name, places)
+        places = scope.select(self._name, self._places(connection))
+        for place in places:
+            if self._contains and place.sort == "scalar" and not place.with_object:
+                warn_once(say.COLUMN_NOT_TEXTUAL(place.label))
+        return places
 
     def _is_text(self, place: Place) -> bool:
         return self._contains or place.sort == "compound"
@@ -77,14 +78,14 @@ class Column:
         if self._is_text(place):
             is_few = len(keys) <= _PATTERNS_PER_QUERY and place.sort != "bytes"
             mentions, patterns = Mentions(keys), sorted(set(map(like_pattern, keys))) if is_few else []
-            yield from (key for text in _texts(connection, place, patterns) for key in mentions.find(text))
+            yield from (key for text in _texts(connection, place, patterns, keys) for key in mentions.find(text))
         if self._is_key(place) and not self._key and len(keys) <= _NAMES_PER_QUERY:
             yield from _matches(connection, place, keys)
         elif self._is_key(place):  # LIKE cannot narrow the rows, because a key function may decode a value in any way
             asked, mentions = set(keys), Mentions(keys if self._key else ())
-            for value in _values(connection, place, place.value):
+            for value in _values(connection, place, place.value, keys=keys):
                 yield from asked.intersection((value, key := self._key_in(value)))
-                if self._key and key and _UNDECODED.search(key):
+                if self._key and (_UNDECODED.search(key) if key else isinstance(self._key, Urls)):
                     yield from mentions.find(value)
 
     def _uses(self, connection: sql.Connection, scope: Scope) -> Iterator[Use]:
@@ -163,27 +164,34 @@ class Columns:
         return lambda _: False
 
 
-def _values(connection: sql.Connection, place: Place, value: str, end: str = "") -> Iterator[str]:
+def _values(
+    connection: sql.Connection, place: Place, value: str, end: str = "", keys: Sequence[str] = ()
+) -> Iterator[str]:
     query = f"SELECT {value} FROM {place.table} WHERE {place.value} IS NOT NULL{end}"
-    return _decoded(place, stream(connection, query, []))
+    return _decoded(place, stream(connection, query, []), keys)
 
 
-def _texts(connection: sql.Connection, place: Place, patterns: list[str]) -> Iterator[str]:
+def _texts(connection: sql.Connection, place: Place, patterns: list[str], keys: Sequence[str] = ()) -> Iterator[str]:
     """Those that match one of the LIKE patterns, or all."""
     if not patterns:
-        return _values(connection, place, place.text)
+        return _values(connection, place, place.text, keys=keys)
     text, table = place.text.replace("%", "%%"), place.table.replace("%", "%%")
     query = f"SELECT {text} FROM {table} WHERE " + " OR ".join([f"{text} LIKE %s"] * len(patterns))
-    return _decoded(place, stream(connection, query, patterns))
+    return _decoded(place, stream(connection, query, patterns), keys)
 
 
-def _decoded(place: Place, rows: Iterable[Any]) -> Iterator[str]:
+def _decoded(place: Place, rows: Iterable[Any], keys: Sequence[str]) -> Iterator[str]:
+    refusal, is_ascii = LeaseError(say.COLUMN_UNCHECKED(place.label, say.COLUMN_NOT_TEXT())), "".join(keys).isascii()
     try:
-        yield from (str(sql.text_of(value)) for (value,) in rows if value)
+        for (value,) in rows:
+            if isinstance(value, bytes | bytearray) and (value := text_in(bytes(value), is_ascii)) is None:
+                raise refusal
+            if value:
+                yield str(value)
     except Exception as error:
         if not isinstance(error, UnicodeDecodeError) and sql.sqlstate(error) != _NOT_UTF8:
             raise
-        raise LeaseError(say.COLUMN_UNCHECKED(place.label, say.COLUMN_NOT_TEXT())) from error
+        raise refusal from error
 
 
 def _matches(connection: sql.Connection, place: Place, keys: list[str]) -> list[str]:

@@ -11,12 +11,21 @@ _WORD = re.compile(r"[^\W_]+")
 _UP_TO_LAST_WORD = re.compile(r".*[^\W_]", re.DOTALL)
 _JSON_ESCAPE = re.compile(r"\\+(?:u([0-9a-fA-F]{4})|([/\"])|[nrt])")  # JSON within JSON has more backslashes
 _URL_ESCAPES = re.compile("(?:%[0-9a-fA-F]{2})+")
+_CONTROL = re.compile(rb"[\x00-\x08\x0e-\x1f]")
 _SIEVE_BITS, _SIEVE_WORDS = 1 << 27, 1 << 12  # with 16 MB and 10^7 names, one word in seven passes by chance
 
 
 def like_pattern(name: str) -> str:
     """Matches every text that mentions the name, because no encoding changes these characters."""
     return "%".join(["", *re.findall(r"[A-Za-z0-9]+", unicodedata.normalize("NFC", name)), ""])
+
+
+def text_in(value: bytes, are_names_ascii: bool) -> str | None:
+    """None if a name could hide in these bytes. The rules are in tests/clients/rules/bytes.txt."""
+    try:
+        return value.decode()
+    except UnicodeDecodeError:
+        return value.decode("ascii", "replace") if are_names_ascii and not _CONTROL.search(value) else None
 
 
 def stem_of(name: str) -> str:

@@ -29,10 +29,10 @@ class Scope(NamedTuple):
                 raise LeaseError(say.COLUMN_UNCHECKED(place.label, place.obstacle))
             if self.is_strict or not own:
                 raise LeaseError(say.OTHER_COLUMN_UNCHECKED(place.label, place.obstacle))
-            _warn_once(say.OTHER_COLUMN_SKIPPED(place.label, place.obstacle))
+            warn_once(say.OTHER_COLUMN_SKIPPED(place.label, place.obstacle))
         return places
 
 
 @functools.cache
-def _warn_once(text: str) -> None:
+def warn_once(text: str) -> None:
     log.warning(text)

@@ -14,20 +14,24 @@ def url_key(base: str, *more: str) -> Callable[[str], str | None]:
 
     Give every base that your rows have ever had; one without a host matches any host. The scheme, the query and the
     fragment are ignored, and the rest is decoded. A value that has no host and no leading slash is a key already.
+    A URL under another base still keeps each file that it mentions.
     """
-    bases = [(host, f"{path.rstrip('/')}/") for host, path in map(_parts_of, (base, *more))]
-    if not all(path.startswith("/") for _, path in bases):
-        raise ValueError(say.URL_BASE_INVALID(", ".join((base, *more))))
-    bases.sort(key=lambda one: -len(one[1]))
+    return Urls([base, *more])
 
-    def key_of(value: str) -> str | None:
+
+class Urls:
+    def __init__(self, given: list[str]) -> None:
+        bases = [(host, f"{path.rstrip('/')}/") for host, path in map(_parts_of, given)]
+        if not all(path.startswith("/") for _, path in bases):
+            raise ValueError(say.URL_BASE_INVALID(", ".join(given)))
+        self._bases = sorted(bases, key=lambda one: -len(one[1]))
+
+    def __call__(self, value: str) -> str | None:
         host, path = _parts_of(value)
         if not (host or path.startswith("/")):
             return value
-        ours = (start for known, start in bases if path.startswith(start) and (not (host and known) or host == known))
-        return next((path.removeprefix(start) or None for start in ours), None)
-
-    return key_of
+        ours = (start for known, start in self._bases if not (host and known) or host == known)
+        return next((path.removeprefix(start) or None for start in ours if path.startswith(start)), None)
 
 
 def _parts_of(url: str) -> tuple[str, str]:

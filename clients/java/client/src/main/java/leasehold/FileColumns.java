@@ -40,6 +40,7 @@ public final class FileColumns implements Deleter.InUse {
      * A key function for columns of URLs. A base is what comes before the key, such as https://cdn.example/media/. Give
      * every base that your rows have ever had; one without a host matches any host. The scheme, the query and the
      * fragment are ignored, and the rest is decoded. A value that has no host and no leading slash is a key already.
+     * A URL under another base still keeps each file that it mentions.
      */
     public static UnaryOperator<@Nullable String> urlKey(String base, String... more) {
         return new Urls(Stream.concat(Stream.of(base), Stream.of(more)).toList());

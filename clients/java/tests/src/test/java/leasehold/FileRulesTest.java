@@ -14,6 +14,7 @@ import java.sql.Connection;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -185,6 +186,15 @@ class FileRulesTest {
             assertEquals(isNamed, passesSieve(name, row.get(1)));
             assertTrue(!isNamed || row.get(1).matches(Stream.of(Mentions.likePattern(name).split("%", -1))
                     .map(Pattern::quote).collect(Collectors.joining(".*"))));
+        });
+    }
+
+    @TestFactory
+    Stream<DynamicTest> bytes() {
+        return each("bytes", 3, row -> {
+            String text = Mentions.textIn(HexFormat.of().parseHex(row.get(0)), row.get(1).matches("\\p{ASCII}*"));
+            assertEquals(row.get(2),
+                    text == null ? "refused" : new Mentions(List.of(row.get(1))).find(text).isEmpty() ? "no" : "yes");
         });
     }
 

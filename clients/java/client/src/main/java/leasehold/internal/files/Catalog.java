@@ -27,7 +27,7 @@ public final class Catalog {
                CASE WHEN pg_table_is_visible(c.oid) THEN 'own' END,
                CASE WHEN q.is_object OR t.typcategory = 'A' OR t.typname ~ '^(jsonb?|xml|hstore)$' THEN 'compound'
                     WHEN t.typcategory IN ('B', 'D', 'N', 'T') THEN 'scalar' END,
-               CASE WHEN q.is_object OR t.typcategory = 'S' THEN replace(
+               CASE WHEN q.is_object OR t.typcategory = 'S' OR t.typname = 'int8' THEN replace(
                  'CASE WHEN octet_length(@) <= 10 AND @ COLLATE "C" ~ ''^[0-9]+$'' THEN concat_ws('' '', @, ('
                  || 'SELECT convert_from(lo_get(l_o.oid), ''UTF8'') FROM pg_largeobject_metadata l_o'
                  || ' WHERE l_o.oid = least(@::bigint, 4294967295)::oid)) ELSE @ END', '@', q.name || '::text') END
@@ -91,8 +91,8 @@ public final class Catalog {
             this(label, table, value, obstacle, isOwn, null, value);
         }
 
-        Place with(String newObstacle, boolean isNowOwn) {
-            return new Place(label, table, value, newObstacle, isNowOwn, sort, text);
+        Place asOwn() {
+            return new Place(label, table, value, obstacle, true, sort, text);
         }
     }
 
@@ -105,7 +105,7 @@ public final class Catalog {
                 ? ask(connection, POSTGRESQL, schema, table, column)
                 : ask(connection, MYSQL_SELECT + MYSQL_NAMED, schema, schema, table, table, column);
         return schema == null ? places
-                : places.stream().map(one -> one.with(one.obstacle, true)).toList();
+                : places.stream().map(Place::asOwn).toList();
     }
 
     static List<Place> textPlaces(Connection connection) throws SQLException {

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -76,17 +77,17 @@ public record Column(String table, String column, boolean contains, UnaryOperato
             var mentions = new Mentions(keys);
             List<String> patterns = keys.size() <= PATTERNS_PER_QUERY && !"bytes".equals(place.sort())
                     ? keys.stream().map(Mentions::likePattern).distinct().toList() : List.of();
-            texts(connection, place, patterns, text -> mentions.find(text).forEach(each));
+            texts(connection, place, patterns, keys, text -> mentions.find(text).forEach(each));
         }
         if (isKey(place) && key == null && keys.size() <= NAMES_PER_QUERY) {
             matches(connection, place, keys).forEach(each);
         } else if (isKey(place)) { // LIKE cannot narrow the rows, because a key function may decode a value in any way
             Set<String> asked = new HashSet<>(keys);
             var mentions = new Mentions(key == null ? List.of() : keys);
-            values(connection, place, "", value -> {
+            values(connection, place, "", keys, value -> {
                 String named = keyIn(value);
                 Stream.of(value, named).filter(asked::contains).forEach(each);
-                if (key != null && named != null && UNDECODED.matcher(named).find()) {
+                if (key != null && (named == null ? key instanceof Urls : UNDECODED.matcher(named).find())) {
                     mentions.find(value).forEach(each);
                 }
             });
@@ -101,10 +102,10 @@ public record Column(String table, String column, boolean contains, UnaryOperato
                 continue;
             }
             if (isText(place)) {
-                texts(connection, place, List.of(), text -> uses.add(Sort.TEXT, text, place));
+                texts(connection, place, List.of(), List.of(), text -> uses.add(Sort.TEXT, text, place));
             }
             if (isKey(place)) {
-                values(connection, place, "", value -> {
+                values(connection, place, "", List.of(), value -> {
                     String named = Objects.toString(keyIn(value), "");
                     uses.add(named.isEmpty() ? Sort.FOREIGN : Sort.KEY, named.isEmpty() ? value : named, place);
                     if (!value.equals(named)) {
@@ -121,7 +122,7 @@ public record Column(String table, String column, boolean contains, UnaryOperato
         for (Place place : select(connection, scope)) {
             if (place.obstacle() == null && !isText(place)) {
                 for (String order : List.of("", " ORDER BY 1", " ORDER BY 1 DESC")) {
-                    values(connection, place, order + " LIMIT " + SAMPLE, found::add);
+                    values(connection, place, order + " LIMIT " + SAMPLE, List.of(), found::add);
                 }
             }
         }
@@ -138,9 +139,10 @@ public record Column(String table, String column, boolean contains, UnaryOperato
     }
 
     private List<Place> select(Connection connection, Scope scope) throws SQLException {
-        return scope.select(table + "." + column, places(connection).stream()
-                .map(one -> contains && one.obstacle() == null && "scalar".equals(one.sort())
-                        ? one.with(Say.COLUMN_NOT_TEXTUAL.of(), one.isOwn()) : one).toList());
+        List<Place> places = scope.select(table + "." + column, places(connection));
+        places.stream().filter(one -> contains && "scalar".equals(one.sort()) && one.text().equals(one.value()))
+                .forEach(one -> Scope.warnOnce(Say.COLUMN_NOT_TEXTUAL.of(one.label())));
+        return places;
     }
 
     /** The catalog lacks an entity's subselect, and the test kit's H2. */
@@ -166,24 +168,30 @@ public record Column(String table, String column, boolean contains, UnaryOperato
         return name.replaceAll("[\"`]", "");
     }
 
-    private static void values(Connection connection, Place place, String end, Consumer<String> each)
-            throws SQLException {
-        read(connection, place, place.value(), place.value() + " IS NOT NULL" + end, List.of(), each);
+    private static void values(Connection connection, Place place, String end, List<String> keys,
+            Consumer<String> each) throws SQLException {
+        read(connection, place, place.value(), place.value() + " IS NOT NULL" + end, List.of(), keys, each);
     }
 
     /** Those that match one of the LIKE patterns, or all. */
-    private static void texts(Connection connection, Place place, List<String> patterns, Consumer<String> each)
-            throws SQLException {
-        read(connection, place, place.text(), patterns.isEmpty() ? place.value() + " IS NOT NULL"
-                : String.join(" OR ", Collections.nCopies(patterns.size(), place.text() + " LIKE ?")), patterns, each);
+    private static void texts(Connection connection, Place place, List<String> patterns, List<String> keys,
+            Consumer<String> each) throws SQLException {
+        String condition = patterns.isEmpty() ? place.value() + " IS NOT NULL"
+                : String.join(" OR ", Collections.nCopies(patterns.size(), place.text() + " LIKE ?"));
+        read(connection, place, place.text(), condition, patterns, keys, each);
     }
 
     private static void read(Connection connection, Place place, String selected, String condition,
-            List<String> patterns, Consumer<String> each) throws SQLException {
+            List<String> patterns, List<String> keys, Consumer<String> each) throws SQLException {
+        boolean isBytes = "bytes".equals(place.sort()); // a driver would replace what is not UTF-8
+        boolean isAscii = String.join("", keys).chars().allMatch(one -> one < 128);
+        String sql = "SELECT " + (isBytes ? "HEX(" + selected + ")" : selected) + " FROM " + place.table();
         String refusal = Say.COLUMN_UNCHECKED.of(place.label(), Say.COLUMN_NOT_TEXT.of());
         try {
-            Rows.each(connection, "SELECT " + selected + " FROM " + place.table() + " WHERE " + condition, value -> {
-                if ("bytes".equals(place.sort()) && value.contains("\ufffd")) { // what a driver makes of bad UTF-8
+            Rows.each(connection, sql + " WHERE " + condition, stored -> {
+                String value = isBytes && stored != null ? Mentions.textIn(HexFormat.of().parseHex(stored), isAscii)
+                        : stored;
+                if (value == null) {
                     throw new LeaseException(refusal);
                 }
                 if (!value.isEmpty()) {

@@ -1,5 +1,8 @@
 package leasehold.internal.files;
 
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
 import java.text.Normalizer;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -23,6 +26,7 @@ import java.util.stream.Collectors;
 public final class Mentions {
     private static final Pattern WORD = Pattern.compile("[\\p{L}\\p{N}]+");
     private static final Pattern NEVER_ENCODED = Pattern.compile("[A-Za-z0-9]+");
+    private static final Pattern CONTROL = Pattern.compile("[\\x00-\\x08\\x0e-\\x1f]");
 
     private final Map<String, List<String>> names = new HashMap<>();
     private final Map<String, Set<Integer>> lengths = new HashMap<>();
@@ -35,6 +39,16 @@ public final class Mentions {
             lastWord(stem).ifPresentOrElse(
                     last -> lengths.computeIfAbsent(last.group(), any -> new HashSet<>()).add(stem.length()),
                     () -> wordless.add(stem));
+        }
+    }
+
+    /** Null if a name could hide in these bytes. The rules are in tests/clients/rules/bytes.txt. */
+    public static String textIn(byte[] value, boolean areNamesAscii) {
+        try {
+            return StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(value)).toString();
+        } catch (CharacterCodingException notUtf8) {
+            String text = new String(value, StandardCharsets.US_ASCII);
+            return areNamesAscii && !CONTROL.matcher(text).find() ? text : null;
         }
     }
 

@@ -42,11 +42,14 @@ public record Scope(List<Pattern> ignore, boolean isStrict) {
             if (isStrict || own.isEmpty()) {
                 throw new LeaseException(Say.OTHER_COLUMN_UNCHECKED.of(place.label(), place.obstacle()));
             }
-            String warning = Say.OTHER_COLUMN_SKIPPED.of(place.label(), place.obstacle());
-            if (WARNED.add(warning)) {
-                Link.LOG.warn(warning);
-            }
+            warnOnce(Say.OTHER_COLUMN_SKIPPED.of(place.label(), place.obstacle()));
         }
         return places;
+    }
+
+    static void warnOnce(String warning) {
+        if (WARNED.add(warning)) {
+            Link.LOG.warn(warning);
+        }
     }
 }

@@ -154,7 +154,7 @@ public interface Say {
     Message ERASED_IN_USE = new Message(null, "{0} still names it: clear that row");
     Message ERASE_FAILED = new Message(null, "the erasure that {0} asked for has failed: {1}");
     Message COLUMN_NOT_TEXT = new Message(null, "it has bytes that are not UTF-8 text, as compressed or encrypted values have: check such a column with your own query");
-    Message COLUMN_NOT_TEXTUAL = new Message(null, "it holds numbers or times, and no text: declare the column that has the text");
+    Message COLUMN_NOT_TEXTUAL = new Message(null, "{0} holds numbers or times, so it keeps no file unless your keys are such values: declare the column that has the text");
     Message URL_BASE_INVALID = new Message(null, "a base must be a URL or begin with /, as https://cdn.example/media/ does: {0}");
     Message KEY_TAKEN = new Message(null, "the store has another file with this key");
     Message RESTORE_BUSY = new Message(null, "a worker is moving or purging it: try again");
