@@ -179,6 +179,11 @@ def test_withdraw__saves_all_that_has_not_begun(place, app, client, has_bundles)
     check_withdrawal(place, app, client, 2200 if has_bundles else 300, has_bundles)
 
 
+def count_rows_read(app):
+    """By all sessions of MySQL. PostgreSQL publishes its counts too late."""
+    return sum(int(one) for _, one in app.query("SHOW GLOBAL STATUS LIKE 'Handler_read%%'")) if app.is_mysql else 0
+
+
 def check_withdrawal(place, app, client, count, has_bundles):
     kind, keys = f"files-{secrets.token_hex(3)}", [f"파일 {n:05}" for n in range(count)]
     place.ctl("kind", "add", kind, "--mode", "pool", "--budget", *[500, "--bundle", 100] if has_bundles else [5])
@@ -195,7 +200,9 @@ def check_withdrawal(place, app, client, count, has_bundles):
     assert "outbox withdraw" in Leasectl.of(place)("cancel", "--kind", kind, "--dry-run").err
 
     for words in ["--dry-run"], WHO, WHO:
+        before = count_rows_read(app)
         assert sorted(row["key"] for row in outbox(place, app, "withdraw", kind, *words).check(0).json) == saved
+        assert words is WHO or not has_bundles or count_rows_read(app) - before < 2 * count + 2000
     assert app.keys("serial IS NULL AND due_at > '5000-01-01'") == saved
     assert stuck(place, app)["outbox_withdrawn"]["detail"].startswith(f"{len(saved)} rows")
     assert (

@@ -5,6 +5,7 @@ import contextlib
 import json
 import subprocess
 import unicodedata
+from concurrent.futures import ThreadPoolExecutor
 
 import psycopg2
 import pymysql
@@ -123,6 +124,22 @@ def test_withdraw__of_missing_keys_blocks_no_neighbor(app):
     first.enqueue("files", "a")
     second.enqueue("files", "b").commit()
     assert list(take(app)) == ["b"]
+
+
+@pytest.mark.parametrize("routines", [["confirm"], ["reference", "withdraw", "enqueue", "enqueue_all"]])
+def test_transactions_that_share_a_key__do_not_deadlock(app, routines):
+    def repeat(routine):
+        arguments = {"confirm": (["a"], 1), "enqueue": ("a", None, None), "enqueue_all": (["a"], None, None)}
+        one = app.session()
+        if app.is_mysql:
+            one.query("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
+        for _ in range(100):
+            one.ask(routine, "files", *arguments.get(routine, ["a"]))
+            one.commit()
+
+    count = 2 if app.is_mysql and app.database.server.is_mariadb else 8  # where two waiters can still deadlock
+    with ThreadPoolExecutor(count) as threads:
+        assert list(threads.map(repeat, (routines * 8)[:8])) == [None] * 8
 
 
 def test_a_key_enqueued_after_it_was_sent__is_new_work_when_the_first_has_ended(app):
