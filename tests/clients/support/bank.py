@@ -6,22 +6,22 @@ GET /transfers?notice=N answers with the reference and the receipt of one of the
 """
 
 import collections
-import contextlib
 import decimal
-import http.server
 import socket
+import socketserver
 import threading
 import urllib.parse
 
+import loopback
 from waiting import eventually
 
 ACCOUNT = "110-222-333333"  # which its errors name, and which must stay out of Kafka and the logs
 
 
-class Bank(http.server.ThreadingHTTPServer):
-    request_queue_size = 128
+class Bank(socketserver.ThreadingMixIn, loopback.Server):
+    daemon_threads = True
 
-    class Handler(http.server.BaseHTTPRequestHandler):
+    class Handler(loopback.Handler):
         def do_POST(self):
             self.answer(self.server.transfer)
 
@@ -30,20 +30,11 @@ class Bank(http.server.ThreadingHTTPServer):
 
         def answer(self, call):
             status, text = call(**dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(self.path).query)))
-            if status is None:  # the caller's time-out
-                return
-            body = (text or f"the account {ACCOUNT} has a problem").encode()
-            with contextlib.suppress(ConnectionError):  # of a worker that was killed
-                self.send_response(status)
-                self.send_header("Content-Length", str(len(body)))
-                self.end_headers()
-                self.wfile.write(body)
-
-        def log_message(self, *_):
-            pass
+            if status is not None:  # otherwise the caller times out
+                self.reply(status, text or f"the account {ACCOUNT} has a problem")
 
     def __init__(self):
-        super().__init__(("127.0.0.1", 0), self.Handler)
+        super().__init__(self.Handler)
         self.url, self.lock = f"http://127.0.0.1:{self.server_port}/transfers", threading.RLock()
         self.paid = collections.defaultdict(list)
         """The amounts that have left, by reference."""
@@ -53,11 +44,6 @@ class Bank(http.server.ThreadingHTTPServer):
         self.fate = lambda reference: "ok"
         """ok, refused, unavailable, error, bounced (ok, and returned at once), or a time-out: lost or unanswered."""
         self.lookup = lambda reference: "found" if self.paid.get(reference) else "none"
-        threading.Thread(target=self.serve_forever, daemon=True).start()
-
-    def __exit__(self, *more):
-        self.shutdown()
-        super().__exit__(*more)
 
     def process_request(self, request, address):
         self.connections.add(request)

@@ -7,11 +7,11 @@ comes before that.
 import collections
 import hashlib
 import hmac
-import http.server
 import json
-import threading
 import time
 import urllib.parse
+
+import loopback
 
 SECRET = "whsec_local"
 
@@ -20,8 +20,8 @@ def error(status, code, kind="invalid_request_error"):
     return status, {"error": {"type": kind, "code": code, "message": code}}
 
 
-class Stripe(http.server.HTTPServer):
-    class Handler(http.server.BaseHTTPRequestHandler):
+class Stripe(loopback.Server):
+    class Handler(loopback.Handler):
         def do_GET(self):
             address = urllib.parse.urlsplit(self.path)
             self.answer(self.server.get, address.path, address.query)
@@ -32,17 +32,10 @@ class Stripe(http.server.HTTPServer):
         def answer(self, call, path, fields):
             found = call(path.removeprefix("/v1/"), dict(urllib.parse.parse_qsl(fields)), self.headers)
             if found:  # otherwise the answer is lost
-                body = json.dumps(found[1]).encode()
-                self.send_response(found[0])
-                self.send_header("Content-Length", str(len(body)))
-                self.end_headers()
-                self.wfile.write(body)
-
-        def log_message(self, *_):
-            pass
+                self.reply(found[0], json.dumps(found[1]))
 
     def __init__(self):
-        super().__init__(("127.0.0.1", 0), self.Handler)
+        super().__init__(self.Handler)
         self.url, self.answers = f"http://127.0.0.1:{self.server_port}", {}
         self.objects, self.closed = {"transfers": [], "payouts": []}, set()
         self.balances = collections.Counter()
@@ -50,11 +43,6 @@ class Stripe(http.server.HTTPServer):
         self.faults = collections.defaultdict(list)
         """What happens to the next requests to an endpoint: limited, lost, crashed, or drained by another request."""
         self.lags = False
-        threading.Thread(target=self.serve_forever, args=[0.01], daemon=True).start()
-
-    def __exit__(self, *more):
-        self.shutdown()
-        super().__exit__(*more)
 
     def get(self, path, fields, headers):
         if path == "balance":
