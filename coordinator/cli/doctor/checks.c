@@ -4,6 +4,7 @@
 #include "coordinator/cli/apply/scripts.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/compose/document.h"
+#include "coordinator/report/embedded.h"
 #include "coordinator/report/problems.h"
 
 #include <stdarg.h>
@@ -104,10 +105,27 @@ static void look_at_guards(struct checks *checks, struct buf *fine) {
         ask_command(checks, &command_guard_check, say_guard_finding);
 }
 
+/* If the question fails, the finding is shown. */
+static bool is_of_another_application(struct checks *checks, const char *subject) {
+    struct db_params params;
+    struct db_result *rows = NULL;
+    struct error error;
+    db_params_init(&params);
+    db_param_text(&params, setup_file_get(&checks->plan.file, "name"));
+    db_param_text(&params, subject);
+    bool is_other =
+        db_query_text(checks->plan.coordinator, embedded_query("checks/of_another"), &params, &rows, &error) &&
+        db_rows(rows) > 0;
+    db_result_free(rows);
+    db_params_release(&params);
+    return is_other;
+}
+
 /* Only the coordinator's rows have a count. What this login cannot see of that server is no finding of an application.
  */
 static void say_stuck(struct checks *checks, const struct document *row) {
-    if (strcmp(document_text(row, "code"), "not_visible") == 0 && document_has(row, "count"))
+    if (document_has(row, "count") && (strcmp(document_text(row, "code"), "not_visible") == 0 ||
+                                       is_of_another_application(checks, document_text(row, "subject"))))
         return;
     bool is_critical = strcmp(document_text(row, "severity"), problem_severity_name(PROBLEM_CRITICAL)) == 0;
     checks_say(checks, is_critical ? DOCTOR_PROBLEM : DOCTOR_WARNING, document_text(row, "code"),

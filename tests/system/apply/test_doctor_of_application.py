@@ -2,6 +2,7 @@
 """leasectl doctor checks an application whole. test_from_empty_servers.py has the manual's, which gets no finding."""
 
 import json
+import secrets
 
 import pytest
 
@@ -117,3 +118,18 @@ def test_output_entries__name_the_tables_that_the_clients_take(place, shop):
 def test_silence__needs_a_check_and_a_reason(place, shop, line, cause):
     shop.write(f"[application]\nname = shop\n[silenced]\n{line}\n")
     assert cause in Leasectl.of(place, app_database=shop.owner.url)("doctor", shop.file).check(DATA).err
+
+
+def test_kind_of_another_application__is_left_out(place, shop):
+    def is_listed():
+        rows = Leasectl.of(place)("doctor", shop.file, "--app-database", shop.owner.url, "-o", "json").json
+        return ("paused", kind) in [(row["check"], row.get("subject")) for row in rows]
+
+    kind = f"files-{secrets.token_hex(3)}"
+    shop.write("[application]\nname = {name}\n[jobs]\n"), shop.set_up(place)
+    place.ctl("kind", "add", kind, "--mode", "pool"), place.ctl("pause", kind, "--actor", "ann", "--reason", "a test")
+    assert is_listed()
+    place.database.query("UPDATE lease.kind SET outbox_of = 'another' WHERE kind = %s", [kind])
+    assert not is_listed()
+    place.database.query("UPDATE lease.kind SET outbox_of = NULL WHERE kind = %s", [kind])
+    place.ctl("resume", kind, "--actor", "ann", "--reason", "a test")
