@@ -68,7 +68,7 @@ def test_inventory__deletes_every_version_and_undeletes_nothing(small_place, sto
     command = [ROOT / "examples/python/sweep.py", "delivery", "archive", "--endpoint", store.meta.endpoint_url]
     sweep = Child("sweep", [sys.executable, *command], folder / "sweep.log", env=place.environment()).start()
     try:
-        options = re.search(r"inventory\.csv\.gz (.*)", snippet("operations.md", "inventory"))[1].split()
+        options = re.search(r"inventory\.csv\.gz (.*)", snippet("import.md", "inventory"))[1].split()
         place.ctl("request", "delivery", folder / "inventory.csv", *options, "--until-done")
     finally:
         sweep.stop()
