@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import json
 import os
 import pathlib
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
 from processes import Child
@@ -33,37 +34,56 @@ def fences_continued(database: Database, record: pathlib.Path) -> Iterator[None]
     record.write_text(str(database.value("SELECT last_fence FROM lease.installation")), encoding="ascii")
 
 
-def set_up(place: Place, file: str, url: str) -> Child:
-    """Applies the file, and returns the application's forwarder, started."""
-    settings = place.environment(app_database=url, app_setup=file)
+def leasectl(
+    place: Place, file: str, url: str, *words: str, allowed: tuple[int, ...] = (0,)
+) -> subprocess.CompletedProcess[str]:
+    argv, settings = [place.program("leasectl"), *words], place.environment(app_database=url, app_setup=file)
+    done = subprocess.run(argv, env=os.environ | settings, capture_output=True, text=True, check=False)
+    if done.returncode not in allowed:
+        raise RuntimeError(f"{done.stdout}{done.stderr}leasectl {words[0]} exited with {done.returncode}")
+    return done
 
-    def leasectl(*words: str, allowed: tuple[int, ...] = (0,)) -> subprocess.CompletedProcess[str]:
-        argv = [place.program("leasectl"), *words]
-        done = subprocess.run(argv, env=os.environ | settings, capture_output=True, text=True, check=False)
-        if done.returncode not in allowed:
-            raise RuntimeError(f"{done.stdout}{done.stderr}leasectl {words[0]} exited with {done.returncode}")
-        return done
+
+def apply(
+    place: Place, file: str, url: str, scripts: str, administrator: Callable[[pathlib.Path], None] | None = None
+) -> None:
+    """Applies the file. If that leaves a script in `scripts`, `administrator` runs it, or else we wait for a person."""
+    ctl = functools.partial(leasectl, place, file, url)
 
     def plan() -> list[dict[str, str]]:
         """A look can fail while the script runs."""
-        done = leasectl("apply", "--plan", "-o", "json", allowed=tuple(range(100)))
+        done = ctl("apply", "--plan", "-o", "json", allowed=tuple(range(100)))
         return list(json.loads(done.stdout)) if done.returncode == 0 else [{"state": "missing"}]
 
-    apply, outcomes = ("apply", "--scripts", os.path.dirname(file)), (0, DIFFERS, NEEDS_SCRIPT)
-    if (done := leasectl(*apply, allowed=outcomes)).returncode == NEEDS_SCRIPT:
+    words = ("apply", "--scripts", scripts)
+    if (done := ctl(*words, allowed=(0, DIFFERS, NEEDS_SCRIPT))).returncode != NEEDS_SCRIPT:
+        return
+    if administrator:
+        administrator(next(pathlib.Path(scripts).glob("*-database.sql")))
+    else:
         print(f"{done.stdout}{done.stderr}waiting until that is done; Ctrl-C stops", flush=True)
         while any(step["state"] in ("missing", "outdated") for step in plan()):
             time.sleep(PAUSE_S)
-        leasectl(*apply, allowed=(0, DIFFERS))
-    if place.postgres.is_throwaway:
-        leasectl("adopt", "--actor", "dev", "--reason", "./dev up was started again")
-    done = leasectl("apply", "--plan")
-    print(done.stdout + done.stderr, flush=True)
-    settings["LEASE_FORWARDER_HTTP"] = "127.0.0.1:0"
+    ctl(*words, allowed=(0, DIFFERS))
+
+
+def forward(place: Place, file: str, url: str) -> Child:
+    """The application's forwarder, started."""
+    settings = place.environment(app_database=url, app_setup=file, forwarder_http="127.0.0.1:0")
     argv = [place.program("leasectl"), "outbox", "forward"]
     forwarder = Child("forwarder", argv, f"{place.folder}/forwarder.log", settings)
     forwarder.start()
     return forwarder
+
+
+def set_up(place: Place, file: str, url: str) -> Child:
+    """Applies the file, and returns the application's forwarder, started."""
+    apply(place, file, url, os.path.dirname(file))
+    if place.postgres.is_throwaway:
+        leasectl(place, file, url, "adopt", "--actor", "dev", "--reason", "./dev up was started again")
+    done = leasectl(place, file, url, "apply", "--plan")
+    print(done.stdout + done.stderr, flush=True)
+    return forward(place, file, url)
 
 
 def keep_running(forwarder: Child) -> None:

@@ -298,19 +298,24 @@ def parse(words):
     return parser.parse_args(words)
 
 
-def main(words):
-    options = parse(words)
+def supervise(handler, options):
+    """Returns the handler's exit code, once every process below us has ended."""
     stop_on_signals()
     adopt_orphans()
     code = 70
     try:
-        code = options.handler(options)
+        code = handler(options)
     except (RuntimeError, AssertionError) as error:
         tell(f"dev: {error}")
     finally:
         for left in end_descendants():
             tell(f"dev: stopped leftover processes: {left}")
     return code
+
+
+def main(words):
+    options = parse(words)
+    return supervise(options.handler, options)
 
 
 if __name__ == "__main__":
