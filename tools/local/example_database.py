@@ -81,6 +81,8 @@ class OnMariadb(ShopDatabase):
     def grant_tables(self) -> None:
         for (table,) in self.admin.query("SHOW TABLES"):
             self.admin.query(f"GRANT {ROWS} ON `{table}` TO {LOGIN}")
+        for table in ("metadata_locks", "threads"):  # `leasectl apply` leaves these two to the administrator
+            self.admin.query(f"GRANT SELECT ON performance_schema.{table} TO {LOGIN}")
 
     def run_as_administrator(self, script: Path) -> None:
         server = self.server

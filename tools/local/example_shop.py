@@ -20,6 +20,13 @@ from waiting import eventually
 EXAMPLES = Path(__file__).resolve().parents[2] / "examples"
 FILE_DELAY_S = 2  # instead of a week
 START_S = 180
+ZONE, DELAY = "Asia/Seoul", datetime.timedelta(minutes=10)
+
+
+def last_month(zone: str = ZONE, delay: datetime.timedelta = DELAY) -> str:
+    """The latest month that is due by such a calendar."""
+    today = datetime.datetime.now(zoneinfo.ZoneInfo(zone)) - delay
+    return f"{today.replace(day=1) - datetime.timedelta(days=1):%Y-%m}"
 
 
 def request(method: str, url: str, body: bytes | None = None, sort: str = "application/json") -> tuple[int, bytes]:
@@ -40,7 +47,7 @@ class Shop(abc.ABC):
     source: Path
     """The folder with leasehold.ini."""
     new_database: Callable[[Path], ShopDatabase]
-    zone, delay = "Asia/Seoul", datetime.timedelta(minutes=10)
+    zone, delay = ZONE, DELAY
     """As in the job's calendar."""
 
     def __init__(self, place: Place, ending: contextlib.ExitStack) -> None:
@@ -49,8 +56,7 @@ class Shop(abc.ABC):
         self.files = self.folder / "files"
         self.port, self.bank_port = free_port(), free_port()
         self.url, self.bank_url = f"http://127.0.0.1:{self.port}", f"http://127.0.0.1:{self.bank_port}"
-        today = datetime.datetime.now(zoneinfo.ZoneInfo(self.zone)) - self.delay
-        self.month = f"{today.replace(day=1) - datetime.timedelta(days=1):%Y-%m}"
+        self.month = last_month(self.zone, self.delay)
         self.children: list[Child] = []
 
     @abc.abstractmethod
@@ -93,11 +99,12 @@ class Shop(abc.ABC):
         self.database.start()
         self.migrate()
         self.database.grant_tables()
-        file = str(self.source / "leasehold.ini")
-        application.apply(
-            self.place, file, self.database.url(OWNER), str(self.folder), self.database.run_as_administrator
-        )
-        self._keep(application.forward(self.place, file, self.database.url(LOGIN)))
+        self.apply()
+        self._keep(application.forward(self.place, str(self.source / "leasehold.ini"), self.database.url(LOGIN)))
+
+    def apply(self) -> None:
+        file, owner = str(self.source / "leasehold.ini"), self.database.url(OWNER)
+        application.apply(self.place, file, owner, str(self.folder), self.database.run_as_administrator)
 
     def tend(self) -> None:
         """Called several times a second. Raises if a process has ended."""
