@@ -52,7 +52,7 @@ def settle_royalties() -> leasehold.Outcome:
             reads=[],
             watch=lambda month: [
                 Seller.objects.values("id", "rate"),
-                sales_between(month.start, month.end).values("id", "seller", "amount"),
+                sales_between(month.start, month.end).values("id", "seller_id", "amount"),
             ],
             output=Payout.period,
             check=covers_all_sales,
