@@ -14,9 +14,10 @@ import pytest
 
 from adopters import apply_pages
 from applications import python
+from django_example import PAYEES, copy_example
+from example_shop import last_month
 from frameworks import client_of, leasehold, stack_of, url_of
 from outboxes import forwarding
-from page_models import MODELS
 from pages import snippet, snippets
 from processes import run
 from royalties import execute
@@ -26,27 +27,53 @@ from waiting import eventually
 CONTRACTS = 2500
 LAST_MONTH = f"{datetime.datetime.now(datetime.UTC).replace(day=1) - datetime.timedelta(1):%Y-%m}"
 WHO = ("--actor", "ann", "--reason", "a test")
-INSTALLED_APPS = "INSTALLED_APPS = ['shop', 'leasehold.django']"
 BANK = """
+import leasehold
+
 paid, calls = {}, []
 
-class Rejected(Exception):
-    pass
-
-def pay(account, amount, reference, key):
+def pay(account, transfer):
     calls.append(account)
-    if account == "account-7":
-        raise Rejected("closed")
+    if account.startswith("closed"):
+        raise leasehold.TransferRefused("closed")
     if account == "account-8" and calls.count(account) == 1:
-        raise ConnectionRefusedError
-    paid[reference] = amount
+        raise leasehold.BankUnavailable("down")
+    paid[transfer.reference] = transfer.amount
     if account == "account-9":
         raise TimeoutError
-    return key
+    return transfer.key
 
-def find(reference):
-    return "found" if reference in paid else None
+def find(transfer):
+    return "found" if transfer.reference in paid else None
 """
+# What rehearsal.md takes for granted.
+CONTRACTS_PROJECT = {
+    "shop/__init__.py": "",
+    "shop/models.py": """
+from django.db import models
+
+class Contract(models.Model):
+    rate = models.IntegerField()
+
+class Payout(models.Model):
+    period, amount = models.CharField(max_length=10), models.BigIntegerField()
+    contract = models.ForeignKey(Contract, models.PROTECT)
+""",
+    "shop/jobs.py": """
+import leasehold
+from shop.models import Contract, Payout
+
+def pay(chunk):
+    page = list(Contract.objects.filter(id__gt=chunk.position).order_by("id")[:1000])
+    Payout.objects.bulk_create(Payout(period=chunk.period, contract=one, amount=one.rate) for one in page)
+    return page[-1].id if page else leasehold.DONE
+
+def settle_royalties():
+    months = leasehold.Calendar("month", first="2026-06", zone="Asia/Seoul")
+    with leasehold.Client() as client:
+        return client.settle("royalties", months, pay, reads="contract/*", output=Payout.period)
+""",
+}
 TABLES = """
 import os, sqlalchemy.ext.automap
 
@@ -69,39 +96,22 @@ def for_today(program, name):
     return program.replace('first="2026-06"', f'first="{LAST_MONTH}"').replace('"royalties"', f'"{name}"')
 
 
-@pytest.fixture
-def project(shop, tmp_path):
-    """A Django project with the models and the jobs of the pages."""
-    model, jobs = snippets("job-django.md", "models", "job")
-    seal, approval, transfers, settings = snippets("job-money.md", "seal", "approval", "transfers", "settings")
-    with stack_of(shop, "django") as stack:
-        database = stack.connection.settings_dict
-    files = {
-        "settings.py": f"DATABASES = {{'default': {database!r}}}\n{INSTALLED_APPS}\n{settings}",
-        "shop/__init__.py": "",
-        "shop/models.py": MODELS + model + approval,
-        "shop/bank.py": BANK,
-        "shop/jobs.py": "from django.db.models import Sum\n" + jobs.replace("check=", f"{seal}check="),
-        "shop/transfers.py": snippet("job-money.md", "returns")
-        + transfers.replace("record=record", "record=record, hold=hold, returned=returned"),
-        "test_jobs.py": snippet("rehearsal.md", "rehearsal"),
-    }
-    (tmp_path / "shop").mkdir()
-    for name, text in files.items():
-        (tmp_path / name).write_text(text)
-    return tmp_path
+def test_django__settles_and_then_sends(place, shop, tmp_path):
+    """The example, with the functions of sender-python.md and a bank that fails in each way."""
 
-
-def test_django__settles_and_then_sends(place, shop, project):
     def manage(*words):
-        environment = place.environment() | {"DJANGO_SETTINGS_MODULE": "settings"}
-        return run([*python(), "-m", "django", *words], env=environment, cwd=project)
+        environment = place.environment() | {"SHOP_DATABASE": shop.url, "SHOP_FIRST_MONTH": month}
+        return run([*python(), "manage.py", *words], env=environment, cwd=project)
 
-    for file in (project / "shop/jobs.py", project / "shop/transfers.py"):
-        file.write_text(for_today(file.read_text(), "royalties"))
-    manage("migrate", "--run-syncdb")
-    shop.query("INSERT INTO shop_contract (rate) VALUES " + ", ".join(["(70)"] * CONTRACTS))
-    apply_pages(place, shop.url, "job-django.md", "money.md")
+    project, month = copy_example(tmp_path), last_month()
+    (project / "shop/bank.py").write_text(BANK)
+    for name, code in zip(("models", "transfers"), snippets("sender-python.md", "receipt", "returns"), strict=True):
+        with (project / f"shop/{name}.py").open("a") as file:
+            file.write(code)
+    shop.query("DROP TABLE payout")  # the example has its own
+    for command in ("makemigrations", "migrate", "fill_shop"):
+        manage(command)
+    apply_pages(place, shop.url, "job-django.md")
     calls = f"""
 import os, signal, threading, time, leasehold
 from django.core.management import call_command
@@ -111,23 +121,23 @@ from shop.models import Approval, Receipt
 from shop.transfers import on_return, release_royalties
 
 def approve():
-    result = leasehold.Client().result_of("royalties", "{LAST_MONTH}")
-    Approval.objects.create(seal=result.seal, approver="ann")
+    result = leasehold.Client().result_of("royalties", "{month}")
+    Approval.objects.create(period=result.period, seal=result.seal, approver="ann")
     return release_royalties()
 
 def stop():
     until = time.monotonic() + 300
-    while Receipt.objects.count() < {CONTRACTS - 1} and time.monotonic() < until:
+    while Receipt.objects.count() < {PAYEES - 1} and time.monotonic() < until:
         time.sleep(0.2)
-    on_return("settlement/royalties/{LAST_MONTH}/1", "r-1", "closed")
-    while Receipt.objects.count() == {CONTRACTS - 1} and time.monotonic() < until:
+    on_return("settlement/royalties/{month}/1", "r-1", "closed")
+    while Receipt.objects.count() == {PAYEES - 1} and time.monotonic() < until:
         time.sleep(0.2)
     os.kill(os.getpid(), signal.SIGTERM)
 
 for job in (settle_royalties, release_royalties, approve, release_royalties):
     print("outcome", job().name)
 threading.Thread(target=stop).start()
-call_command("leasehold_workers")
+call_command("leasehold_workers", "transfers")
 print("sent", sum(bank.paid.values()), "in", len(bank.calls), "calls")
 """
     with forwarding(place, shop.url):
@@ -135,14 +145,22 @@ print("sent", sum(bank.paid.values()), "in", len(bank.calls), "calls")
         said = manage("shell", "-c", "import calls")
     outcomes = re.findall(r"outcome (\w+)", said)
     assert outcomes == ["FINISHED", "NOT_READY", "FINISHED", "ALREADY_FINISHED"]
-    assert f"sent {70 * (CONTRACTS - 1)} in {CONTRACTS + 1} calls" in said
+    ((owed,),) = shop.query("SELECT sum(amount) FROM payout WHERE seller_id <> 17")
+    assert f"sent {owed} in {PAYEES + 1} calls" in said
+    assert shop.query("SELECT count(*) FROM shop_receipt") == [(PAYEES - 2,)]
     problems = [one["subject"] for one in place.ctl_json("stuck", ok=(0, 1)) if "royalties" in one["subject"]]
-    assert problems == [f"transfers/settlement/royalties/{LAST_MONTH}/{payee}" for payee in (7, 1)]
+    assert problems == [f"transfers/settlement/royalties/{month}/{payee}" for payee in (17, 1)]
 
 
-def test_rehearsal__passes_for_the_pages_job(project):
+def test_rehearsal__passes_for_the_pages_job(shop, tmp_path):
+    with stack_of(shop, "django") as stack:
+        settings = f"DATABASES = {{'default': {stack.connection.settings_dict!r}}}\nINSTALLED_APPS = ['shop']"
+    (tmp_path / "shop").mkdir()
+    files = CONTRACTS_PROJECT | {"settings.py": settings, "test_jobs.py": snippet("rehearsal.md", "rehearsal")}
+    for name, text in files.items():
+        (tmp_path / name).write_text(text)
     command = [*python(), "-m", "pytest", "-s", "--ds", "settings", "-p", "leasehold.testing._plugin", "test_jobs.py"]
-    assert "the job survived 16 failures" in run(command, cwd=project)
+    assert "the job survived 16 failures" in run(command, cwd=tmp_path)
 
 
 @pytest.mark.parametrize("page", ["sqlalchemy", "driver"])

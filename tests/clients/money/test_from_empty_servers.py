@@ -1,74 +1,54 @@
 # ctest: LABEL clients,slow TIMEOUT 1800 TAKES 240
-"""From empty servers to a sent transfer and a quarantined file, with the manual's file, commands and Django code.
+"""From empty servers to a sent transfer and a quarantined file, with the manual's commands and examples/django.
 
 Each login has only the privileges that `apply` prints, and the broker enforces only the printed ACLs."""
 
 import contextlib
-import datetime
+import json
 import os
 import pathlib
 import shlex
 import subprocess
+import sys
 import threading
 
 import pytest
 
 import system
-from adopters import application_on, file_of, other_than_in_place
+from adopters import application_on, other_than_in_place
 from applications import python
+from django_example import PAYEES, add_guard, copy_example, edit
+from example_shop import last_month
+from example_shop import request as ask
 from harness import Kafka, Place
 from kafka import JVM_QUICK, jars
 from leasectl import PERMISSION, YES, Leasectl
 from outboxes import SERVERS
-from page_models import MODELS
-from pages import snippet, snippets
+from pages import ROOT, snippet
 from place import INPUTS, OUTPUTS
-from processes import Child, run
+from processes import Child, free_port, run
 from waiting import eventually
 
-CONTRACTS = 300
 OF_THE_SERVER = ("outbox_setting", "tables_unseen")  # that the tests start
 NOISE = ("not_visible", *OF_THE_SERVER)
-MONTH = f"{datetime.datetime.now(datetime.UTC).replace(day=1) - datetime.timedelta(1):%Y-%m}"
+MONTH = last_month()
 PRINCIPALS = {"application": "shop", "forwarder": "forwarder", "coordinator": "coordinator", "operator": "kim"}
-BANK = """
-class Rejected(Exception):
-    pass
-
-def pay(account, amount, reference, key):
-    with open("statement", "a") as statement:
-        statement.write(f"{account} {amount}\\n")
-    return key
-
-def find(reference):
-    return None
-"""
-SETTINGS = """
-import os, urllib.parse
-url = urllib.parse.urlsplit(os.environ["URL"])
-if url.scheme == "mysql":
-    import pymysql
-    pymysql.version_info = (2, 2, 1)
-    pymysql.install_as_MySQLdb()
-DATABASES = {"default": {"ENGINE": f"django.db.backends.{url.scheme}", "NAME": url.path[1:], "USER": url.username,
-                         "PASSWORD": url.password, "HOST": url.hostname, "PORT": url.port}}
+KAFKA_LOGIN = """
 own = {key[12:].lower().replace("_", "."): value for key, value in os.environ.items() if key.startswith("LEASE_KAFKA_")}
 LEASEHOLD_CLIENT = {"kafka": own}
-INSTALLED_APPS, MEDIA_ROOT, DEFAULT_AUTO_FIELD = ["shop", "leasehold.django"], "media", "django.db.models.BigAutoField"
 """
 MONTH_END = f"""
-import leasehold
 from django.core.files.base import ContentFile
-from shop.jobs import settle_royalties
-from shop.models import Approval, Contract, Document
-from shop.transfers import release_royalties
+from django.core.management import call_command
+from shop.models import Approval, Seller
+from shop.views import sealed_list
 
-Contract.objects.bulk_create(Contract(rate=70) for _ in range({CONTRACTS}))
-Document.objects.create(file=ContentFile(b"text", "계약서.txt")).delete()
-settle_royalties()
-with leasehold.Client() as client:
-    Approval.objects.create(seal=client.result_of("royalties", "{MONTH}").seal, approver="ann")
-print("release", release_royalties().name)
+call_command("fill_shop")
+Seller.objects.filter(account__startswith="closed").update(account="reopened")
+Seller.objects.create(rate=1, picture=ContentFile(b"text", "계약서.txt")).delete()
+call_command("pay_royalties")
+Approval.objects.create(period="{MONTH}", seal=sealed_list("{MONTH}").seal, approver="ann")
+call_command("pay_royalties")
 """
 
 
@@ -128,27 +108,14 @@ def place(postgres, broker, build, folder, kafka_acls):
 
 
 def write_project(folder):
-    model, jobs = snippets("job-django.md", "models", "job")
-    seal, approval, transfers, workers = snippets("job-money.md", "seal", "approval", "transfers", "settings")
-    document, files = snippets("cleanup-django.md", "models", "settings")
-    jobs = jobs.replace("check=", f"{seal}check=").replace("2026-06", MONTH)
-    texts = {
-        "manage.py": "import django.core.management as m; m.execute_from_command_line()",
-        "settings.py": SETTINGS + workers + files,
-        "month_end.py": MONTH_END,
-        "shop/__init__.py": "",
-        "shop/models.py": MODELS + model + approval + document + "register(Document, delay=0)\n",
-        "shop/bank.py": BANK,
-        "shop/jobs.py": "from django.db.models import Sum\n" + jobs,
-        "shop/transfers.py": transfers,
-    }
-    (folder / "shop").mkdir()
-    for name, text in texts.items():
-        if "Client()" in text:
-            text = "from django.conf import settings\n" + text.replace(
-                "Client()", "Client(**settings.LEASEHOLD_CLIENT)"
-            )
-        (folder / name).write_text(text, encoding="utf-8")
+    """The example with its guard, and with a login for Kafka as setup-file.md describes it."""
+    add_guard(copy_example(folder))
+    edit(folder / "config/settings.py", "LOGGING =", f"{KAFKA_LOGIN}LOGGING =")
+    edit(folder / "shop/models.py", "{uuid4()}", "{PurePath(filename).stem}")
+    for file in (folder / "shop/jobs.py", folder / "shop/transfers.py"):
+        edit(file, "import leasehold\n", "import leasehold\nfrom django.conf import settings\n")
+        edit(file, "Client()", "Client(**settings.LEASEHOLD_CLIENT)")
+    (folder / "month_end.py").write_text(MONTH_END, encoding="utf-8")
 
 
 @pytest.mark.parametrize("server", SERVERS)
@@ -156,7 +123,8 @@ def test_manual__sends_and_quarantines_and_a_second_apply_changes_nothing(reques
     def environment(party, **more):
         own = place.environment(database=None, token_key=None, **as_principal(broker, party))
         path = f"{os.path.dirname(place.program('leasectl'))}:{folder}:{os.environ['PATH']}"
-        return own | {"PATH": path, "DJANGO_SETTINGS_MODULE": "settings"} | more
+        of_shop = {"SHOP_BANK_URL": bank, "SHOP_FIRST_MONTH": MONTH, "SHOP_FILE_DELAY": "0", "no_proxy": "127.0.0.1"}
+        return own | {"PATH": path} | of_shop | more
 
     def start(name, words, party, **more):
         child = Child(name, words, f"{folder}/{name}.log", environment(party, **more), cwd=folder).start()
@@ -164,7 +132,8 @@ def test_manual__sends_and_quarantines_and_a_second_apply_changes_nothing(reques
         return child
 
     def manage(login, *words):
-        return run([*python(), "manage.py", *words], env=environment("application", URL=login.url), cwd=folder)
+        settings = environment("application", SHOP_DATABASE=login.url)
+        return run([*python(), "manage.py", *words], env=settings, cwd=folder)
 
     def shell(line):
         line = line.replace("OWNER_URL", shlex.quote(shop.owner.url)).replace("kafka:9092", broker.brokers)
@@ -173,19 +142,22 @@ def test_manual__sends_and_quarantines_and_a_second_apply_changes_nothing(reques
             ["sh", "-ec", line], env=settings, cwd=folder, capture_output=True, text=True, check=False
         )
 
-    def edit():
+    def edit_a_rate():
         while not has_applied.is_set():
-            shop.user.query("UPDATE shop_contract SET rate = 71 WHERE id = 1")
+            shop.user.query("UPDATE seller SET rate = 0.71 WHERE id = 1")
 
     folder, has_applied = pathlib.Path(place.folder), threading.Event()
+    bank = f"http://127.0.0.1:{(port := free_port())}"
     operator = place.database.login("lease_owner", "lease_operator", "lease_reader")
     with application_on(server, request, folder) as shop:
         write_project(folder)
-        manage(shop.owner, "migrate", "--run-syncdb")
-        for table in ("contract", "share", "payout", "receipt", "approval", "document"):
-            shop.admin.query(f"GRANT SELECT, INSERT, UPDATE, DELETE ON shop_{table} TO {shop.login}")
+        start("bank", [sys.executable, ROOT / "examples/bank.py", port], "application")
+        shop.owner.query("DROP TABLE payout")  # the example has its own
+        manage(shop.owner, "migrate")
+        for table in ("seller", "sale", "payout", "approval"):
+            shop.admin.query(f"GRANT SELECT, INSERT, UPDATE, DELETE ON {table} TO {shop.login}")
         forwarder = shop.add_login(f"forwarder_{shop.tag}")
-        text = file_of("job-django.md", "money.md", "cleanup.md", login=shop.login)
+        text = (folder / "leasehold.ini").read_text().replace("shop_app", shop.login)
         text = text.replace("login =", f"forwarder_login = forwarder_{shop.tag}\nlogin =")
         text += "[kafka]\n" + "".join(f"{party} = {name}\n" for party, name in PRINCIPALS.items())
         (folder / "leasehold.ini").write_text(text)
@@ -193,7 +165,9 @@ def test_manual__sends_and_quarantines_and_a_second_apply_changes_nothing(reques
 
         done = shell(snippet("setup-file.md", "acls"))
         assert done.returncode == YES, done
-        apply, forward = snippet("money.md", "setup").splitlines()
+        apply, forward = snippet("job-django.md", "setup").splitlines()
+        assert [apply, forward] == snippet("money.md", "setup").splitlines()
+        assert [apply, forward] == snippet("cleanup-django.md", "setup").splitlines()
         done = shell(apply)
         assert done.returncode == (PERMISSION if shop.is_mysql else YES), done
         if shop.is_mysql:
@@ -202,16 +176,16 @@ def test_manual__sends_and_quarantines_and_a_second_apply_changes_nothing(reques
             start("forwarder", forward.replace("APP_URL", forwarder.url).split(), "forwarder"),
             start(
                 "workers",
-                [*python(), *snippet("job-money.md", "workers").split()[1:]],
+                [*python(), *snippet("cleanup-django.md", "workers").split()[1:]],
                 "application",
-                URL=shop.user.url,
+                SHOP_DATABASE=shop.user.url,
             ),
         ]
-        assert "release FINISHED" in manage(shop.user, "shell", "-c", "import month_end")
+        assert "send-royalties: FINISHED" in manage(shop.user, "shell", "-c", "import month_end")
 
         writer = shop.user.session()
-        writer.query("INSERT INTO shop_share (id, contract_id) VALUES (1, 2)")
-        editor = threading.Thread(target=edit)
+        writer.query("UPDATE seller SET rate = 0.1 WHERE id = 2")
+        editor = threading.Thread(target=edit_a_rate)
         editor.start()
         ctl = Leasectl.of(place, app_database=shop.owner.url, database=operator, **as_principal(broker, "operator"))
         again = ctl("apply", folder / "leasehold.ini", "-o", "json")
@@ -223,17 +197,22 @@ def test_manual__sends_and_quarantines_and_a_second_apply_changes_nothing(reques
         def has_ended():
             for child in children:
                 child.must_run()
-            return shop.user.query("SELECT count(*) FROM shop_receipt") == [(CONTRACTS,)]
+            return [
+                row["sent"] for row in ctl("transfer", "count", "settlement/send-royalties", "-o", "json").json
+            ] == [PAYEES]
 
         eventually(has_ended, 180, "each transfer is recorded", every=0.5)
-        expected = [f"account-{number + 1} 70" for number in range(CONTRACTS)]
-        assert sorted((folder / "statement").read_text().splitlines()) == sorted(expected)
+        expected = shop.user.query("SELECT account, amount FROM payout JOIN seller ON seller.id = seller_id")
+        statement = json.loads(ask("GET", f"{bank}/transfers")[1])
+        assert sorted((one["account"], int(one["amount"])) for one in statement) == sorted(expected)
         eventually(lambda: list(folder.glob("media/.quarantine/**/계약서.txt/*")), 60, "the file is quarantined")
-        assert not list(folder.glob("media/documents/*"))
+        assert not list(folder.glob("media/pictures/*"))
         eventually(lambda: [row for row in ctl("stuck", "-o", "json").json if row["problem"] not in NOISE] == [], 60)
         found = ctl("doctor", folder / "leasehold.ini", "-o", "json").json
         assert [row for row in found if row["state"] != "ok" and row["check"] not in OF_THE_SERVER] == []
-        assert {"set-up", "guards", "jobs", "kinds"} <= {row["check"] for row in found}
+        checks = {row["check"] for row in found}
+        assert {"set-up", "guards", "kinds"} <= checks
+        assert {"jobs", "tables_unseen"} & checks  # a warning about a job replaces the line that all jobs are fine
         for words in (
             ["pause", "transfers"],
             ["resume", "transfers"],
