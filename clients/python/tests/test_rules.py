@@ -36,6 +36,11 @@ def test_targets(tables, text):
     assert " ".join(statements.targets_of(text)).replace(statements.UNSEEN, "?") == tables
 
 
+@pytest.mark.parametrize(("names", "query"), rows("sources", 2))
+def test_sources(names, query):
+    assert " ".join(sorted(leasehold._db.sources.sources_of(query))) == names
+
+
 def test_statement__known_words_are_those_of_the_table():
     known = {word for kind, _, text in rows("statements", 3) if kind == "known" for word in text.split()}
     assert statements.KNOWN == known

@@ -138,7 +138,7 @@ const struct cli_command command_transfer_count = {
             "  failed      its item died of something else, such as workers that crashed; retry it\n"
             "  dropped     an operator has dismissed or cancelled it, or the application has cancelled it\n"
             "  purged      it ended longer ago than its kind's --keep; the table leasehold_transfer still has it\n",
-    .examples = "$ leasectl transfer count settlement/transfers/2026-06\n  shows whether June is paid\n",
+    .examples = "$ leasectl transfer count settlement/send-royalties/2026-06\n  shows whether June is paid\n",
     .options = (const struct argument_option[]){{"limit", 'n', "N", "maximum number of periods (100)"}, {0}},
     .words_least = 1,
     .words_most = 1,
@@ -154,7 +154,7 @@ const struct cli_command command_transfer_ls = {
         "not listed; 'leasectl transfer count' includes them, and explains the states.\n"
         "With --app-database, it also shows the amount that is due, the receipt, and the bank's last error.\n"
         "Pay one by hand only after 'leasectl transfer resolve --paid-elsewhere', or the payee may be paid twice.\n",
-    .examples = "$ leasectl transfer ls settlement/transfers/2026-06 --state unpaid\n"
+    .examples = "$ leasectl transfer ls settlement/send-royalties/2026-06 --state unpaid\n"
                 "  shows who is not paid yet, except those whose transfers an operator has dropped\n",
     .options =
         (const struct argument_option[]){{"state", 's', "STATE", "only this state; unpaid is any but sent and dropped"},

@@ -49,11 +49,7 @@ def settle_royalties() -> leasehold.Outcome:
             "royalties",
             months,
             pay,
-            reads=[],
-            watch=lambda month: [
-                Seller.objects.values("id", "rate"),
-                sales_between(month.start, month.end).values("id", "seller_id", "amount"),
-            ],
+            watch=lambda month: sales_between(month.start, month.end).values("id", "seller", "amount", "seller__rate"),
             output=Payout.period,
             check=covers_all_sales,
             totals=totals,

@@ -83,6 +83,7 @@ def reported(job):
         ("share", {}, None),
         ("settled", {}, None),
         ("exchange", {"watch": "SELECT factor FROM exchange"}, None),
+        ("exchange", {"watch": "SELECT id AS exchange FROM seller"}, "exchange"),
         ("factors", {"watch": "SELECT factor FROM factors"}, None),
         ("factors", {"exempt": "Exchange"}, None),
     ],

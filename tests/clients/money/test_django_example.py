@@ -134,7 +134,8 @@ def test_own_tests__pass(server):
         database.start()
         url = database.admin.uri() if server is OnPostgresql else database.admin.url()
         words = ["-m", "pytest", "-p", "no:cacheprovider", "-p", "leasehold.testing._plugin"]
-        run([*python(), *words], env={"SHOP_DATABASE": url, "no_proxy": "127.0.0.1"}, cwd=ROOT / "examples/django")
+        environment = {"SHOP_DATABASE": url, "no_proxy": "127.0.0.1"}
+        assert "warning" not in run([*python(), *words], env=environment, cwd=ROOT / "examples/django")
 
 
 @contextlib.contextmanager
@@ -167,6 +168,7 @@ def test_watch__starts_over_after_an_edited_rate_but_not_after_a_sale_of_the_nex
     assert job.returncode() == 1 and "BasisChanged" in job.log_tail()
     with during_a_run(shop) as job:
         go_on_selling(shop)
+        shop.database.admin.query(NEW_SELLER)
     assert job.returncode() == 0 and job.log_tail(1) == "FINISHED"
     assert shop.database.admin.value(WRONG_PAYOUTS) == 0
 

@@ -162,7 +162,7 @@ class Client:
         period: str | Calendar,
         work: Work | Mapping[str, Work],
         *,
-        reads: str | Iterable[str] | Callable[[Period], str | Iterable[str]],
+        reads: str | Iterable[str] | Callable[[Period], str | Iterable[str]] | None = None,
         watch: Watches | Callable[[Period], Watches] = None,
         output: OutputColumn | Sequence[OutputColumn] | None = None,
         seal: Seal | None = None,
@@ -203,7 +203,7 @@ class Client:
         **What the job reads**
 
         - `reads`: the guarded resources, such as `contract/*`, or a function of a Period that returns them. Edits of
-          these rows are blocked while the job runs.
+          these rows are blocked while the job runs. A job needs `reads` or `watch`; `reads=[]` says that it has neither.
         - `watch`: a query, a Watch or a list of them, whose results must not change. `watch` may also be a function of
           a Period.
         - `version`: a whole number, 0 by default. Raise the number with each change of your formula, or a half-paid
@@ -252,6 +252,8 @@ class Client:
         - `expect_every`: the job is reported as overdue if no period finishes for this long. Use this option for
           periods that you name yourself.
         """
+        if reads is None and watch is None:
+            raise TypeError(f"the job {name} must say what it depends on, with reads or watch")
         source, calendar = self._database_of_job(database), _calendar_of(period)
         steps, counts = steps_of(work, parts)
         entries = entries_of(output, calendar)
@@ -277,7 +279,7 @@ class Client:
             after=after,
             sealing=seal._describe(entries) if seal else None,
         )
-        return self._call(job, period, source, reads, Terms(ttl, timeout, None), wait, expect_every)
+        return self._call(job, period, source, reads or (), Terms(ttl, timeout, None), wait, expect_every)
 
     def release(
         self,

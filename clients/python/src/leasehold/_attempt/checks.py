@@ -137,7 +137,7 @@ class Basis:
         return set()
 
     def watched_names(self) -> set[str]:
-        """The words in the watched queries that may be tables."""
+        """The tables that the watched queries name."""
         return set()
 
     def names_watched_in(self, site: sql.Description) -> set[str]:

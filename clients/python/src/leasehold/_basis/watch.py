@@ -15,6 +15,7 @@ from .. import _say as say
 from .._attempt.checks import Route
 from .._db import sql, statements
 from .._db.database import Database, Source, impatient
+from .._db.sources import sources_of
 from .._errors import LeaseError, NotCommitted
 from .._link.link import clock
 from .._types import DatabaseSource, Query
@@ -102,6 +103,10 @@ class Watcher:
     def __str__(self) -> str:
         text = " ".join((self._spelled[0] or "").split())
         return text if len(text) <= 200 else f"{text[:197]}..."
+
+    @property
+    def sources(self) -> set[str]:
+        return sources_of(self._statement or "")
 
     @property
     def key(self) -> str:

@@ -95,7 +95,7 @@ def end_migrations(**_: object) -> None:
 @functools.lru_cache
 def _tell_of_no_outbox(alias: str, is_migrating: bool, _minute: float) -> None:
     """An older migration is expected to lack it. Anywhere else it is a fault, but no reason to fail a user's save."""
-    text = "the database %s has no outbox, so files that are dropped now stay: migrate InstallOutbox(), and then run "
+    text = "the database %s has no outbox, so files that are dropped now stay: run leasectl apply, and then "
     log.log(logging.INFO if is_migrating else logging.ERROR, text + "report_files", alias)
 
 

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 from .._basis.watch import Watch, spell
 from .._db import sql
 from .._db.database import Source
+from .._db.sources import sources_of
 from .._job import tables
 from .._job.transactions import Transactions
 from ._snapshot import Key, Snapshot
@@ -77,7 +78,7 @@ class Protection:
         """Whether no other table is. A job that declares no basis claims that nothing changes."""
 
     def learn(self, tables_now: Snapshot, keys: list[Key], guarded: Collection[str] | None) -> None:
-        words = {word for text, _ in self._watches for word in words_of(text or "")}
+        words = {word for text, _ in self._watches for word in sources_of(text or "")}
         self.named = {name for name in tables_now if tables.bare([name]) <= words}
         if guarded is not None:
             if unknown := sorted(set(guarded) - tables_now.keys()):

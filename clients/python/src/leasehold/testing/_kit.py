@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from .. import _async, _backend, _frameworks
 from .._attempt.attempt import Terms
+from .._attempt.unmanaged import OBSERVERS
 from .._batch import Batch
 from .._client import Client
 from .._db import sql
@@ -74,6 +75,7 @@ class Kit:
                 link.close()
                 client._connections.pop(self._backend, None)
         finally:
+            OBSERVERS.close()  # or the test's database could not be dropped
             _backend.current = self._outer
 
     def lease(self, kind: str, name: str) -> Record | None:

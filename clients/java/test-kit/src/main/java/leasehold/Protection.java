@@ -17,7 +17,7 @@ import leasehold.internal.job.Outline;
 record Protection(Set<String> named, Set<String> children, boolean isCertain) {
     /** @param guarded as the test has named them, or null */
     static Protection of(Outline job, Snapshot snapshot, Snapshot.Reader database, Set<String> guarded) {
-        Set<String> named = among(snapshot, job.watchedWords());
+        Set<String> named = among(snapshot, job.watchedTables());
         if (guarded != null) {
             for (String table : guarded) {
                 if (!snapshot.tables().containsKey(table)) {
@@ -27,7 +27,7 @@ record Protection(Set<String> named, Set<String> children, boolean isCertain) {
             named.addAll(guarded);
             return new Protection(named, Set.of(), true);
         }
-        boolean isCertain = !job.types().isEmpty() || !job.watchedWords().isEmpty();
+        boolean isCertain = !job.types().isEmpty() || !job.watchedTables().isEmpty();
         Set<String> sure = new HashSet<>(named);
         for (String type : job.types()) {
             Set<String> installed = among(snapshot, database.findGuarded(type));

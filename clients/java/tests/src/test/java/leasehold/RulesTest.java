@@ -38,6 +38,7 @@ import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.ColumnTime;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
+import leasehold.internal.jdbc.Sources;
 import leasehold.internal.jdbc.StatementType;
 import leasehold.internal.jdbc.Targets;
 import leasehold.internal.job.Calendar;
@@ -119,6 +120,12 @@ class RulesTest {
     Stream<DynamicTest> targets() {
         return each("targets", 2, row -> assertEquals(row.get(0),
                 String.join(" ", Targets.of(row.get(1))).replace(Targets.UNSEEN, "?")));
+    }
+
+    @TestFactory
+    Stream<DynamicTest> sources() {
+        return each("sources", 2, row ->
+                assertEquals(row.get(0), String.join(" ", Sources.of(row.get(1)).stream().sorted().toList())));
     }
 
     @TestFactory

@@ -76,9 +76,12 @@ final class JobAttributes {
         JobCall options = hasCalendar() ? client.job(name, calendar(attributes))
                 : client.job(name, attributes.evaluate(job.period()).toString());
         options.application(application())
-                .kind(beans.resolveEmbeddedValue(job.kind())).reads(period -> of.apply(period).names(job.reads()))
+                .kind(beans.resolveEmbeddedValue(job.kind()))
                 .waitUpTo(attributes.duration(job.waitUpTo())).ttl(attributes.duration(job.ttl()))
                 .timeout(attributes.duration(job.timeout())).version(job.version());
+        if (!List.of(job.reads()).equals(List.of(""))) { // the default, unlike {}, says nothing
+            options.reads(period -> of.apply(period).names(job.reads()));
+        }
         Stream.of(job.watch()).forEach(query -> options.watch(period -> toQuery(of.apply(period), query)));
         resolve(job.output()).forEach(options::output);
         Stream.of(job.seal()).map(this::columnsOf).forEach(columns -> options.seal(columns.get(0), columns.get(1),

@@ -70,8 +70,11 @@ public @interface LeasedJob {
     /** The job that must have finished the same period. See {@link leasehold.JobCall#after}. */
     String after() default "";
 
-    /** Guarded resources, such as {@code contract/*}. Each is a name, or an expression that gives several. */
-    String[] reads();
+    /**
+     * Guarded resources, such as {@code contract/*}. Each is a name, or an expression that gives several. A job needs
+     * this or {@code watch}.
+     */
+    String[] reads() default "";
 
     /** Queries whose rows must be the same for all chunks. See {@link Leased#watch}. */
     String[] watch() default {};

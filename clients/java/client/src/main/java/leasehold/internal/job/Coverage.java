@@ -14,6 +14,7 @@ import javax.sql.DataSource;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Targets;
+import leasehold.internal.jdbc.Sources;
 import leasehold.internal.text.Say;
 
 /**
@@ -53,7 +54,7 @@ public record Coverage(List<String> exempt, DataSource database, DataSource repl
         Set<String> left = undeclared(touched.reads(), declared);
         left.removeAll(touched.writes());
         if (!left.isEmpty()) {
-            left.removeAll(watchedWords());
+            left.removeAll(watchedTables());
         }
         if (!left.isEmpty() && declared.after() != null) {
             left.removeAll(Plan.of(history.of(declared.afterRun()).readPeriod()).output("").tables());
@@ -107,7 +108,7 @@ public record Coverage(List<String> exempt, DataSource database, DataSource repl
     /** What to add to the cause when a watched query has changed. Empty if none reads a table that the chunks write. */
     String findOwnChange(Touched touched) {
         Set<String> both = new TreeSet<>(touched.writes());
-        both.retainAll(watchedWords());
+        both.retainAll(watchedTables());
         return both.isEmpty() ? "" : Say.OWN_CHANGE.of(String.join(", ", both));
     }
 
@@ -116,15 +117,15 @@ public record Coverage(List<String> exempt, DataSource database, DataSource repl
         return Stream.of(sql.toLowerCase(Locale.ROOT).split("[^\\p{L}\\p{N}_$]+")).collect(Collectors.toSet());
     }
 
-    Set<String> watchedWords() {
-        return watches.get().stream().flatMap(query -> wordsOf(query.sql()).stream()).collect(Collectors.toSet());
+    Set<String> watchedTables() {
+        return watches.get().stream().flatMap(query -> Sources.of(query.sql()).stream()).collect(Collectors.toSet());
     }
 
     /** The tables that a watched query names. */
     Set<String> findWatched(Connection connection) throws SQLException {
         Set<String> tables = new TreeSet<>();
         Dialect.query(connection, TABLES).forEach(row -> tables.add(Touched.bare(row.get(0))));
-        tables.retainAll(watchedWords());
+        tables.retainAll(watchedTables());
         return tables;
     }
 

@@ -24,8 +24,8 @@ public final class Outline {
     }
 
     /** The words of its watched queries. */
-    public Set<String> watchedWords() {
-        return declared.coverage().watchedWords();
+    public Set<String> watchedTables() {
+        return declared.coverage().watchedTables();
     }
 
     public Set<String> exempt() {
