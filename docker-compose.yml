@@ -10,7 +10,7 @@
 #
 #   workers    a worker that removes files, one that delivers messages, and what their effects land in
 #   examples   a producer that asks for a delivery every two seconds, and a reader of the answers (examples/)
-#   royalties  the Spring example on localhost:8080, with a MySQL of its own (examples/spring)
+#   royalties  the Spring example on localhost:8080, with a MySQL of its own (examples/spring-batch)
 #   app        applies $LEASE_APP_FOLDER/leasehold.ini to the database in deploy/secrets/app_database, and runs its forwarder
 #   outbox     only a forwarder for that database, on localhost:9467
 #   alerts     Prometheus, and Alertmanager on localhost:9093, which sends the alerts to $LEASE_ALERT_URL
@@ -111,7 +111,7 @@ services:
       - ./deploy:/deploy:ro
       - ./deploy/secrets:/secrets
       - ./sql:/sql:ro
-      - ./examples/spring:/spring:ro
+      - ./examples/spring-batch:/spring:ro
       - postgres-secrets:/shared/postgres
       - init-secrets:/shared/init
       - coordinator-secrets:/shared/coordinator
@@ -419,7 +419,7 @@ services:
   royalties:
     <<: *contained
     profiles: [royalties]
-    build: {context: ., dockerfile: examples/spring/Dockerfile}
+    build: {context: ., dockerfile: examples/spring-batch/Dockerfile}
     read_only: true
     tmpfs: ["/tmp:exec"]
     environment:

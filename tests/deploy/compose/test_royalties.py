@@ -1,4 +1,4 @@
-"""The profile `royalties` of docker-compose.yml, by the commands of examples/spring/README.md.
+"""The profile `royalties` of docker-compose.yml, by the commands of examples/spring-batch/README.md.
 
 The tests run in the order in which they stand here."""
 

@@ -3,7 +3,7 @@ FROM debian:trixie-slim AS build
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends default-jdk-headless maven
 COPY clients/java /src/java
-COPY examples/spring /src/app
+COPY examples/spring-batch /src/app
 RUN mvn --quiet --batch-mode -f /src/java install -Dmaven.javadoc.skip --projects spring-boot-starter --also-make \
  && mvn --quiet --batch-mode -f /src/app package
 

@@ -24,7 +24,7 @@ SALES = 10000
 
 @pytest.fixture(scope="module")
 def project(installed_java_client, tmp_path_factory):
-    folder = copy("examples/spring", tmp_path_factory.mktemp("application"))
+    folder = copy("examples/spring-batch", tmp_path_factory.mktemp("application"))
     mvn(folder, "package")
     return folder
 
