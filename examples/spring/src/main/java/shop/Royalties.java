@@ -1,0 +1,55 @@
+package shop;
+
+import java.time.Instant;
+import java.util.List;
+import leasehold.Every;
+import leasehold.JobPeriod;
+import leasehold.spring.CurrentJob;
+import leasehold.spring.LeasedJob;
+import leasehold.spring.Seal;
+import org.springframework.data.domain.Limit;
+import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.stereotype.Component;
+
+@Component
+class Royalties {
+    private final Sales sales;
+    private final Payouts payouts;
+
+    Royalties(Sales sales, Payouts payouts) {
+        this.sales = sales;
+        this.payouts = payouts;
+    }
+
+    @Scheduled(cron = "${shop.cron:0 */10 * * * *}") // needs @EnableScheduling
+    @LeasedJob(
+            name = "royalties",
+            every = Every.MONTH,
+            first = "${shop.first-month}",
+            zone = "Asia/Seoul",
+            columnZone = "UTC",
+            delay = "10m",
+            version = 1,
+            reads = {},
+            watch = {
+                "SELECT id, rate FROM seller",
+                "SELECT id, seller_id, amount FROM sale WHERE booked_at >= #{#start} AND booked_at < #{#end}"
+            },
+            output = "payout.period",
+            seal = @Seal(payee = "seller_id", amount = "amount"))
+    public void settle() {
+        JobPeriod job = CurrentJob.get();
+        Instant start = job.start().toInstant();
+        Instant end = job.end().toInstant();
+        job.inChunks(0L, after -> { // each call is one transaction; null ends the loop
+            List<Earnings> page = sales.earnings(after, start, end, Limit.of(500));
+            for (Earnings earnings : page) {
+                payouts.save(new Payout(job.period(), earnings));
+            }
+            return page.isEmpty() ? null : page.get(page.size() - 1).sellerId();
+        });
+        job.check("the payouts cover all sales",
+                () -> payouts.revenue(job.period()).compareTo(sales.revenue(start, end)) == 0);
+        job.total("amount", () -> payouts.amount(job.period()));
+    }
+}

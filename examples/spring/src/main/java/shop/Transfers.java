@@ -1,0 +1,39 @@
+package shop;
+
+import leasehold.Leasehold;
+import leasehold.Sender;
+import leasehold.Transfer;
+import leasehold.spring.ItemHandler;
+import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.stereotype.Component;
+
+@Component
+class Transfers {
+    private final Leasehold leasehold;
+    private final Approvals approvals;
+    private final Sellers sellers;
+    private final Bank bank;
+
+    Transfers(Leasehold leasehold, Approvals approvals, Sellers sellers, Bank bank) {
+        this.leasehold = leasehold;
+        this.approvals = approvals;
+        this.sellers = sellers;
+        this.bank = bank;
+    }
+
+    @Scheduled(cron = "${shop.cron:0 */10 * * * *}")
+    public void release() {
+        leasehold.job("send-royalties").after("royalties")
+                .release("transfers", result -> approvals.existsById(result.seal()));
+    }
+
+    @ItemHandler(kind = "transfers", concurrency = "8")
+    Sender sender() {
+        return new Sender(this::send).find(bank::find).payee("seller_id");
+    }
+
+    private String send(Transfer transfer) {
+        Seller seller = sellers.findById(Long.valueOf(transfer.payee())).orElseThrow();
+        return bank.pay(seller.getAccount(), transfer);
+    }
+}
