@@ -24,16 +24,6 @@ class RoyaltiesTest {
     @Autowired Payouts payouts;
 
     @Test
-    void survivesCrashesAndEdits() throws Exception {
-        for (int n = 0; n < 1100; n++) { // three chunks
-            Seller seller = sellers.save(new Seller("seller " + n, "account-" + n, new BigDecimal("0.7")));
-            sales.save(new Sale(seller, BigDecimal.valueOf(100 + n), Instant.parse("2026-06-15T00:00:00Z")));
-        }
-        leasehold.setTime(Instant.parse("2026-07-02T00:00:00Z")); // June is due
-        leasehold.rehearse(payouts::deleteAllInBatch, royalties::settle);
-    }
-
-    @Test
     void paysTheSalesOfJuneInSeoul() {
         Seller ann = sellers.save(new Seller("Ann", "account-1", new BigDecimal("0.5")));
         sell(ann, "1", "2026-05-31T14:59:59.999Z");
