@@ -1,5 +1,5 @@
 # ctest: LABEL clients,slow TIMEOUT 1200 TAKES 60
-"""The programs of the Java job pages, in the application guides/Guided.java."""
+"""The programs of the pages for Spring Batch and plain Java, in the application guides/Guided.java."""
 
 from pathlib import Path
 
@@ -23,14 +23,11 @@ IMPORTS += [f"org.springframework.{name}" for name in SPRING.split()]
 
 
 def write_pages(folder):
-    """Three of the pages have a job of the same name."""
-    programs = []
-    for page in ("spring", "money-spring", "spring-batch", "java"):
-        name = '"royalties"' if page.endswith("spring") else f'"{page}"'
-        names = ["transfers"] if page == "money-spring" else ["job", "rehearsal"]
-        programs += [code.replace('"royalties"', name) for code in snippets(f"job-{page}.md", *names)]
-    seal = snippet("job-money-spring.md", "seal").replace('= "amount"', '= "rate"')
-    programs[0] = programs[0].replace("output =", f"{seal} output =")
+    """Both pages have a job of the same name."""
+    programs = snippets("job-java.md", "job", "rehearsal", "payments")
+    programs += [code.replace('"royalties"', '"batch"') for code in snippets("job-spring-batch.md", "job", "rehearsal")]
+    seal = snippet("job-java.md", "seal").replace('"amount"', '"rate"')
+    programs[0] = programs[0].replace(".execute(", f"{seal}.execute(")
     imports = "".join(f"import {name}.*;" for name in IMPORTS)
     (folder / "Pages.java").write_text(f"package shop; {imports} {' '.join(programs)}")
     return [Path(__file__).parent / "guides/Guided.java", folder / "Pages.java"]
@@ -42,18 +39,17 @@ def test_pages__settle_two_months_and_send_each_payout_once(place, request, tmp_
     with shop_on("any_mysql", request) as shop:
         shop.query("DROP TABLE payout")
         shop.query("CREATE TABLE payout (id serial PRIMARY KEY, period varchar(20), contract_id int, rate int)")
-        shop.query(snippet("job-spring.md", "unique"))
-        shop.query(snippet("job-money-spring.md", "approval"))
-        shop.query("CREATE TABLE receipt (period varchar(20), payee varchar(20), number varchar(100))")
+        shop.query(snippet("job-java.md", "unique"))
+        shop.query(snippet("job-java.md", "approval"))
         shop.query("INSERT INTO contract (id, rate) VALUES " + ",".join(f"({n + 1}, 70)" for n in range(CONTRACTS)))
-        apply_pages(place, shop.url, "job-spring.md", "money.md")
+        apply_pages(place, shop.url, "job-java.md", "money.md")
         settings = [f"--spring.datasource.url={shop.jdbc_url}", "--spring.batch.job.enabled=false"]
         settings += ["--spring.batch.jdbc.initialize-schema=always", "--logging.level.root=WARN"]
         command = [*JAVA, *JVM_QUICK, "-cp", join([classes, *classpath]), "shop.Guided", *settings]
         with forwarding(place, shop.url):
             said = run(command, env=place.environment())
-        assert shop.query("SELECT count(*) FROM receipt") == [(2 * CONTRACTS - 2,)]
-    for page in ("spring", "batch", "plain"):
+        assert shop.query("SELECT count(*) FROM leasehold_transfer WHERE state = 'sent'") == [(2 * CONTRACTS - 2,)]
+    for page in ("batch", "plain"):
         assert f"{page} [2026-06 {CONTRACTS}, 2026-07 {CONTRACTS}]" in said
     assert "unapproved 0" in said and f"sent {2 * CONTRACTS - 2} in {2 * CONTRACTS} calls" in said
     warnings = [line for line in said.splitlines() if " WARN " in line and " leasehold " in line]
@@ -68,6 +64,6 @@ def test_pages__pass_their_rehearsals(tmp_path):
     (tmp_path / "resources/import.sql").write_text(contracts)  # Hibernate runs it
     url = "jdbc:h2:mem:pages;DB_CLOSE_DELAY=-1;USER=sa"
     environment = {"SPRING_DATASOURCE_URL": url, "SPRING_BATCH_JOB_ENABLED": "false", "LOGGING_LEVEL_ROOT": "OFF"}
-    classes = ["RoyaltiesTest", "LauncherTest", "SettlementTest"]
+    classes = ["LauncherTest", "SettlementTest"]
     classpath = starter() + kit() + libraries(4)
     assert run_junit(write_pages(tmp_path), classpath, classes, environment, [tmp_path / "resources"]) == len(classes)

@@ -6,7 +6,6 @@ import jakarta.persistence.GeneratedValue;
 import jakarta.persistence.GenerationType;
 import jakarta.persistence.Id;
 import java.io.IOException;
-import java.math.BigDecimal;
 import java.sql.Connection;
 import java.time.Clock;
 import java.time.Instant;
@@ -17,6 +16,8 @@ import java.util.Set;
 import javax.sql.DataSource;
 import leasehold.JobPeriod;
 import leasehold.Leasehold;
+import leasehold.Transfer;
+import leasehold.TransferRefusedException;
 import org.springframework.batch.core.configuration.annotation.StepScope;
 import org.springframework.batch.infrastructure.item.ItemWriter;
 import org.springframework.batch.infrastructure.item.database.JpaPagingItemReader;
@@ -68,22 +69,27 @@ class Guided {
         return new JdbcTemplate(new SingleConnectionDataSource(connection, true)).queryForList(sql, Long.class, values);
     }
 
+    static boolean isApproved(DataSource database, String seal) {
+        return new JdbcTemplate(database)
+                .queryForObject("SELECT count(*) FROM approval WHERE seal = ?", int.class, seal) > 0;
+    }
+
     public static void main(String[] arguments) throws Exception {
         try (var beans = SpringApplication.run(Guided.class, arguments);
                 var client = Leasehold.builder().clock(beans.getBean(Clock.class)).build()) {
             var jdbc = beans.getBean(JdbcTemplate.class);
-            Transfers transfers = beans.getBean(Transfers.class);
+            DataSource database = beans.getBean(DataSource.class);
             Bank bank = beans.getBean(Bank.class);
             callTwice("batch", jdbc, beans.getBean(Launcher.class)::settle);
-            callTwice("plain", jdbc, () -> Settlement.settle(client, beans.getBean(DataSource.class)));
-            callTwice("spring", jdbc, beans.getBean(Royalties.class)::settle);
-            transfers.release();
+            callTwice("plain", jdbc, () -> Settlement.settle(client, database));
+            Payments.startSender(client, database, bank::pay, transfer -> bank.find(transfer.reference()));
+            Payments.release(client, database);
             System.out.println("unapproved " + jdbc.queryForObject("SELECT count(*) FROM leasehold_due", int.class));
             for (String month : List.of("2026-06", "2026-07")) {
-                String seal = beans.getBean(Leasehold.class).job("royalties", month).result().orElseThrow().seal();
+                String seal = client.job("royalties", month).database(database).result().orElseThrow().seal();
                 jdbc.update("INSERT INTO approval VALUES (?, 'ann')", seal);
             }
-            transfers.release();
+            Payments.release(client, database);
             String left = "SELECT (SELECT count(*) FROM payout) - count(*) FROM leasehold_transfer "
                     + "WHERE state IN ('sent', 'refused')";
             for (int i = 0; i < 1500 && jdbc.queryForObject(left, int.class) > 0; i++) {
@@ -107,22 +113,17 @@ class Bank {
     final Set<String> paid = new HashSet<>();
     int calls;
 
-    static class Rejected extends RuntimeException {
-        Rejected(String account) {
-            super(account + " is closed");
-        }
-    }
-
-    synchronized String pay(String account, BigDecimal amount, String reference, String key) throws IOException {
+    synchronized String pay(Transfer transfer) throws IOException {
+        String account = "account-" + transfer.payee();
         calls++;
         if (account.equals("account-7")) {
-            throw new Rejected(account);
+            throw new TransferRefusedException(account + " is closed");
         }
-        paid.add(reference);
+        paid.add(transfer.reference());
         if (account.equals("account-9")) {
             throw new IOException("no answer about " + account);
         }
-        return key;
+        return transfer.key();
     }
 
     synchronized String find(String reference) {
@@ -137,10 +138,6 @@ class Contract {
 
     long getId() {
         return id;
-    }
-
-    String getAccount() {
-        return "account-" + id;
     }
 }
 
