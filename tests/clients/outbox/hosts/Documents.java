@@ -1,8 +1,13 @@
 package shop;
 
+import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
+import jakarta.persistence.Id;
+import jakarta.persistence.Index;
 import jakarta.persistence.LockModeType;
+import jakarta.persistence.Table;
 import leasehold.spring.FileKind;
+import leasehold.spring.StoredFile;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
@@ -12,7 +17,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 
-/** An application with the entity of cleanup-spring.md, and its worker. See file_service.py for the calls. */
+/** An application with the S3 store of cleanup-spring.md, and its worker. See file_service.py for the calls. */
 @SpringBootApplication
 class Documents {
     @Bean
@@ -71,4 +76,16 @@ class Documents {
         Calls.answer(words -> beans.getBean(TransactionTemplate.class).executeWithoutResult(
                 status -> call(beans.getBean(EntityManager.class), beans.getBean(S3Client.class), words)));
     }
+}
+
+@Entity
+@Table(indexes = @Index(columnList = "file"))
+class Document {
+    @Id
+    Long id;
+
+    String title;
+
+    @StoredFile(delay = "${delay:604800}s")
+    String file;
 }
