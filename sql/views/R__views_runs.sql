@@ -94,7 +94,7 @@ CREATE OR REPLACE VIEW lease.run_problems AS
            WHEN 'unprepared' THEN concat('its call failed before it began a period, so it pays nobody', ': ' || f.cause)
            WHEN 'unprotected' THEN coalesce(f.cause, 'its chunks use a table that is not protected: see its log')
            WHEN 'waiting' THEN concat('at the job''s last call, ', coalesce(f.cause, 'it was not ready'),
-                                      ': it is settled by the first call after that has changed')
+                                      ': a later call settles it, once that no longer holds')
            ELSE concat('it was not ready', ' (' || f.cause || ')', ', and a later period has finished. Call the job for this period by hand') END,
          format(CASE r.code WHEN 'changed' THEN 'leasectl ' || CASE WHEN 'redo' = ANY (m.remedy) THEN 'start-over' ELSE 'dismiss' END
                                                 || ' %s --actor NAME --reason TEXT'
@@ -117,7 +117,12 @@ CREATE OR REPLACE VIEW lease.run_problems AS
          CASE r.code WHEN 'changed' THEN '{settled_later,redo}' WHEN 'foreign' THEN '{rows_have_paid,delete_rows}'
                      WHEN 'blocked' THEN '{see_history}' WHEN 'unprotected' THEN '{hide}' WHEN 'unprepared' THEN '{set_up,retire}'
                      ELSE '{follow,paid_elsewhere,abandon}' END::text[], r.other_causes || r.cause, c.after IS NOT NULL) m (remedy)
-   WHERE r.code <> 'waiting' OR coalesce(r.late_at <= statement_timestamp(), o.is_late, r.since < statement_timestamp() - interval '12 hours')),
+   WHERE r.code <> 'waiting'
+      OR coalesce(r.late_at <= statement_timestamp(), o.is_late, r.since < statement_timestamp() - interval '12 hours')
+         -- A follower is not late while its earlier job works on the period, or before its own timer can have fired again.
+         AND (r.late_at IS NOT NULL OR NOT coalesce((
+               SELECT e.state = 'held' OR e.state = 'finished' AND e.ended_at > statement_timestamp() - interval '1 hour'
+                 FROM lease.lease e WHERE e.lease = c.after || substr(r.lease, length(r.job) + 1) AND e.kind = r.kind), false))),
   late AS (
   SELECT 'owed', o.kind, o.lease, o.job, o.due_at, NULL, CASE s.step WHEN 'wait' THEN o.waits_for END,
          CASE s.step WHEN 'running' THEN 'it is late, and an attempt is running'

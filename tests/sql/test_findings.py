@@ -4,7 +4,7 @@
 import pytest
 
 from pages import ROOT
-from rules import command
+from rules import command, start
 from test_calendars import LAST, MIDDLE, OLD, act, period, report
 
 BLIND, LATE = "it started over [blind_start_over]", "the sales have changed since [late_rows]"
@@ -80,6 +80,23 @@ def test_approval__is_late_only_after_its_limit(lane, limit, days):
     wait("2 minutes")
     assert listed(lane) == {"awaiting_approval": ("owed", ["approved", "paid_elsewhere"])}
     assert set(states(lane).values()) == {"owed"}
+
+
+def test_follower__is_not_late_until_an_hour_after_its_earlier_job_has_finished(lane):
+    def is_listed():
+        return bool(lane.query("SELECT 1 FROM lease.run_problems WHERE lease = %s", (OLD,)))
+
+    earlier = OLD.replace("pay", "compute")
+    lane.decide(report(code="waiting", why="the job has not finished this period", calendar={"after": "compute"}))
+    assert is_listed()
+    grant = lane.grant_of(start(earlier, job="compute", afresh=True))
+    assert not is_listed()
+    lane.decide(grant.says("finish"))
+    ended = "UPDATE lease.lease SET ended_at = now() - %s::interval WHERE lease = %s"
+    lane.query(ended, ("59 minutes", earlier))
+    assert not is_listed()
+    lane.query(ended, ("61 minutes", earlier))
+    assert is_listed()
 
 
 def test_release_that_failed_before__awaits_its_approval(lane):

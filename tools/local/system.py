@@ -228,19 +228,20 @@ def stay_up(options):
             key, console = keep_token_key(place), f"127.0.0.1:{free_port()}"
             coordinator = place.coordinator(console=console, **key).start()
             forwarder = options.app and application.set_up(place, options.app, os.environ["LEASE_APP_DATABASE"])
-            ctl = os.path.relpath(place.program("leasectl"))
             settings = {"LEASE_BROKERS": place.kafka.brokers, "LEASE_DATABASE": database.uri(), "LEASE_HTTP": f"127.0.0.1:{coordinator.port}"}
             if key["token_key_file"]:
                 settings["LEASE_TOKEN_KEY_FILE"] = key["token_key_file"]
+            if options.app:
+                settings["LEASE_APP_DATABASE"] = os.environ["LEASE_APP_DATABASE"]
             exports = "\n".join(f"  export {name}={shlex.quote(value)}" for name, value in settings.items())
             tell(f"""everything is ready; Ctrl-C stops it
 
 {exports}
   export PATH={shlex.quote(os.path.dirname(place.program("leasectl")))}:"$PATH"
 
-  {ctl} send --help              how to send a command
-  {ctl} tail results --follow    follow the results
-  {ctl} ls                       list the leases
+  leasectl send --help              how to send a command
+  leasectl tail results --follow    follow the results
+  leasectl ls                       list the leases
   psql "$LEASE_DATABASE" -c 'TABLE lease.timeline'
   curl http://127.0.0.1:{coordinator.port}/readyz   (also /metrics, /livez)
   http://{console}/        the web console

@@ -238,6 +238,8 @@ static const struct {
 };
 
 enum cli_exit app_db_fail(struct cli *cli, const struct error *error) {
+    if (cli->failure != NULL && strcmp(error->code, "42501") == 0) /* apply and doctor have their own advice */
+        return cli_fail(cli, CLI_PERMISSION, NULL, "%s", error->message);
     for (size_t i = 0; i < sizeof meanings / sizeof *meanings; i++)
         if (strcmp(error->code, meanings[i].code) == 0)
             return cli_fail(cli, meanings[i].exit, meanings[i].next, "%s", error->message);

@@ -110,7 +110,8 @@ def test_after_the_story__the_printed_commands_pay_the_last_seller_and_nothing_i
     assert sum(int(one["amount"]) for one in story.payments()) == int(approved["totals"]["amount"])
     assert shop.database.admin.value(WRONG_PAYOUTS) == 0
     for line in snippet("job-django.md", "look").splitlines():
-        shop.place.ctl(*line.replace("2026-06", shop.month).replace("OWNER_URL", shop.database.url(OWNER)).split()[1:])
+        words = line.replace("2026-06", shop.month).split()[1:]
+        shop.place.ctl(*words, app_database=shop.database.url(OWNER))
     shop.wait_for(lambda: shop.place.ctl_json("stuck") == [], "nothing is stuck", 60)
     assert warnings_of_doctor(shop) == []
     assert "no issues (0 silenced)" in shop.manage("check", "--database", "default")

@@ -4,8 +4,11 @@
 import contextlib
 import datetime
 import json
+import os
+import pty
 import re
 import shutil
+import subprocess
 import sys
 from decimal import Decimal
 from pathlib import Path
@@ -29,6 +32,7 @@ from processes import run
 from story import Teller
 
 SALES = "sale (seller_id, amount, booked_at)"
+AS_A_USER = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] * (os.geteuid() == 0)  # root reads any folder
 SECOND_CHUNK = 601  # a seller
 MOMENT = datetime.timedelta(microseconds=1)
 DUE = """SELECT seller.id, round(sum(amount) * rate, 2) FROM sale JOIN seller ON seller.id = seller_id
@@ -175,6 +179,31 @@ def test_after_the_story__the_last_seller_is_paid_a_file_is_restored_and_nothing
     assert (shop.files / name).read_bytes().startswith(b"a picture")
 
 
+@on(OnPostgresql)
+def test_report_on_a_terminal__asks_before_it_queues_and_passes_an_unreadable_folder(shop):
+    def queue(answer):
+        ours, theirs = pty.openpty()
+        os.write(ours, f"{answer}\n".encode())
+        command = [*AS_A_USER, *shop.command(*snippet("cleanup-spring.md", "queue").split()[3:])]
+        streams = {"stdin": theirs, "stdout": subprocess.PIPE, "stderr": theirs}
+        done = subprocess.run(command, **streams, text=True, env=os.environ | shop.environment())
+        shown = os.read(ours, 65536).decode()
+        os.close(ours), os.close(theirs)
+        assert done.returncode == 0 and "Queue 1 files" in shown, done.stdout + shown
+        assert "\nunreadable\tlost+found/\t" in done.stdout
+        return shop.database.admin.value("SELECT count(*) FROM lease_outbox.item")
+
+    shop.set_up()
+    shop.fill()
+    (shop.files / "pictures").mkdir(parents=True)
+    (shop.files / "lost+found").mkdir(mode=0)
+    for name in "used", "orphan":
+        (shop.files / "pictures" / name).touch()
+        os.utime(shop.files / "pictures" / name, (0, 0))
+    shop.database.admin.query("UPDATE seller SET picture = 'pictures/used' WHERE id = 1")
+    assert (queue("no"), queue("yes")) == (0, 1)
+
+
 @on(OnMysql, OnPostgresql)
 def test_two_months__pay_each_sale_once_whatever_the_host_s_zone(shop):
     shop.set_up()
@@ -220,6 +249,7 @@ def go_on_selling(shop):
 def test_watch__starts_over_only_after_a_change_of_the_month_s_inputs(shop, is_edited):
     with during_a_run(shop):
         go_on_selling(shop)
+        shop.database.admin.query("INSERT INTO seller (name, account, rate) VALUES ('New', 'new', 0.5)")
         if is_edited:
             shop.database.admin.query("UPDATE seller SET rate = 0.1 WHERE id = 1")
     assert ("starts over" in shop.log()) == is_edited
@@ -236,7 +266,7 @@ def test_guard_step__refuses_an_edit_during_the_run(shop):
                 shop.database.admin.query(refused)
         go_on_selling(shop)
     assert "starts over" not in shop.log()
-    shop.wait_for(lambda: shop.warnings_of_doctor() == [], "the release has seen the month, and doctor is content", 60)
+    assert shop.warnings_of_doctor() == []
     shop.database.admin.query(edit)
 
 

@@ -74,13 +74,11 @@ def django(page, shop, folder, environment):
 
 def spring(page, shop, folder, environment):
     tables = snippet("trash-spring.md", "tables") if page == "trash" else ""
-    names = ["service"] if page == "trash" else ["entity", "configuration"]
+    names = ["service"] if page == "trash" else ["configuration"]
     for statement in filter(str.strip, tables.split(";")):
         shop.query(statement)
     imports = "".join(f"import {name}.*;" for name in IMPORTS.split()) + "import java.sql.Connection;"
-    code = "".join(snippets(f"{page}-spring.md", *names)).replace(
-        "@StoredFile", '@StoredFile(delay = "${delay:604800}s")'
-    )
+    code = "".join(snippets(f"{page}-spring.md", *names))
     (folder / "Page.java").write_text(f"package shop; {imports} {code}")
     needed = starter() + [jar for jar in libraries(4) if not OPTIONAL.search(jar.name) and "batch" not in jar.name]
     needed += sorted(Path(jars(name="s3")).glob("*.jar"))
@@ -198,6 +196,7 @@ class Archive(Site):
         start = "python manage.py " if self.framework is django else "java -jar app.jar "
         lines = [line for page in pages for text in named_blocks(page).values() for line in text.splitlines()]
         line = next(line for line in lines if line.startswith(start) and words in line)
+        line = line.replace("pictures/", "documents/")
         said = run([*self.command, *line.removeprefix(start).split()], env=self.environment | environment)
         return [line.split("\t") for line in said.splitlines() if line.count("\t") == 3]
 

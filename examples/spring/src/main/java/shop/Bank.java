@@ -61,7 +61,11 @@ class Bank {
             return idOf(http.get().uri("/transfers?reference={reference}", transfer.reference())
                     .retrieve().toEntity(Answer.class));
         } catch (HttpClientErrorException.NotFound none) {
-            return null;
+            Answer answer = none.getResponseBodyAs(Answer.class);
+            if (answer != null && "no such transfer".equals(answer.error())) {
+                return null;
+            }
+            throw none; // such as a proxy's 404
         }
     }
 

@@ -30,11 +30,9 @@ class Royalties {
             columnZone = "UTC",
             delay = "10m",
             version = 1,
-            reads = {},
-            watch = {
-                "SELECT id, rate FROM seller",
-                "SELECT id, seller_id, amount FROM sale WHERE booked_at >= #{#start} AND booked_at < #{#end}"
-            },
+            watch = """
+                    SELECT sale.id, seller_id, amount, rate FROM sale JOIN seller ON seller.id = seller_id
+                    WHERE booked_at >= #{#start} AND booked_at < #{#end}""",
             output = "payout.period",
             seal = @Seal(payee = "seller_id", amount = "amount"))
     public void settle() {

@@ -41,7 +41,7 @@ final class FakeBank implements AutoCloseable {
         if (call.getRequestMethod().equals("GET")) {
             String query = call.getRequestURI().getQuery();
             boolean isPaid = paid.stream().anyMatch(order -> query.equals("reference=" + order.reference()));
-            answer(call, isPaid ? 200 : 404, isPaid ? "{\"id\": \"found\"}" : "{}");
+            answer(call, isPaid ? 200 : 404, isPaid ? "{\"id\": \"found\"}" : "{\"error\": \"no such transfer\"}");
             return;
         }
         Bank.Order order = new JsonMapper().readValue(call.getRequestBody(), Bank.Order.class);

@@ -144,8 +144,8 @@ public interface Say {
     Message MENTIONED_BY = new Message(null, "{0} has its name, although not as a key, so it is not queued");
     Message MENTIONED_BUT_LEAVING = new Message(null, "{0} has its name, although not as a key, and it is being deleted: correct the key function, and restore it");
     Message ERASE_UNFINISHED = new Message(null, "it is erased, but the hook for its thumbnails has failed, so run this again: {0}");
-    Message FOLDER_OF_UPLOADS = new Message(null, "{0} orphans can be queued, and {1} files are in use: your application uploads to this folder");
-    Message FOLDER_OF_OTHERS = new Message(null, "{0} orphans can be queued, and {1} files are in use: no field is known to upload to this folder, so look at them first. They may belong to a backup, to staging or to another application");
+    Message FOLDER_OF_UPLOADS = new Message(null, "orphans to queue: {0}, files in use: {1}; your application uploads to this folder");
+    Message FOLDER_OF_OTHERS = new Message(null, "orphans to queue: {0}, files in use: {1}; no field is known to upload to this folder, so look at them first. They may belong to a backup, to staging or to another application");
     Message FOLDER_UNREADABLE = new Message(null, "its files were left out, because it cannot be listed: {0}");
     Message QUEUE_QUESTION = new Message(null, "Queue {0} files for deletion? Type yes to go on:");
     Message ERASE_NEEDS_ACTOR = new Message(null, "say who asks for the erasure, and why");
