@@ -53,7 +53,7 @@ def test_warnings_stand_out_and_only_drawings_shrink(site, browser):
     assert browser.run("return document.querySelector('article img[src$=\".svg\"]').naturalWidth") > 0
     assert "{." not in browser.find("article").text
     browser.open(f"{site}/docs/basics/tutorial.html")
-    sizes = {"►" in one.text: one.value_of_css_property("font-size") for one in browser.all(".highlight-text pre")}
+    sizes = {"►" in one.text: one.value_of_css_property("font-size") for one in browser.all("article pre")}
     assert float(sizes[True].removesuffix("px")) < float(sizes[False].removesuffix("px"))
     assert "{." not in browser.find("article").text
 
