@@ -41,7 +41,7 @@ COMMENT ON VIEW lease.installation IS 'When this installation was made, its high
 CREATE OR REPLACE VIEW lease.outbox_problems AS
   WITH live AS (SELECT * FROM lease.outbox_sources WHERE seen_at > statement_timestamp() - interval '1 minute')
   SELECT 'no_forwarder' AS problem, k.kind AS subject, s.seen_at AS since,
-         format('no forwarder%s has been heard %s, so no row of its outbox is sent: start one, or check its log',
+         format('no forwarder%s has been heard %s, so no row of its outbox is sent: start one, or check its log. A forwarder reads its set-up file only when it starts',
                 ' of ' || k.outbox_of, CASE WHEN s.seen_at IS NULL THEN 'yet' ELSE 'for a minute' END) COLLATE "default" AS cause
     FROM lease.kind k,
          LATERAL (SELECT max(x.seen_at) AS seen_at FROM lease.outbox_source x WHERE x.kind = k.kind AND x.is_allowed) s

@@ -153,3 +153,15 @@ def test_follower__deletes_no_output(payroll):
     with pytest.raises(leasehold.BasisChanged, match="keep its rows"):
         payroll.settle(lambda _: leasehold.DONE, version=1, **options)
     assert payroll.query("SELECT * FROM statement") == [[JUNE, 1]]
+
+
+def test_watch__may_list_functions_of_the_period(payroll):
+    def watch(period):
+        asked.append(period.name)
+        return ["SELECT payee FROM advance"]
+
+    asked = []
+    assert payroll.settle(reads=None, watch=["SELECT * FROM earning", watch]) == "FINISHED"
+    assert set(asked) == {JUNE}
+    with pytest.raises(TypeError, match="must say what it depends on"):
+        payroll.settle(reads=None)

@@ -32,7 +32,7 @@ def test_release_without_an_approval__warns_until_it_wants_none(payroll, caplog)
     assert (payroll.release(lambda _: True), caplog.text) == ("ALREADY_FINISHED", "")
 
 
-def test_release__takes_its_jobs_calendar_and_kind_and_keeps_its_own_first_period(payroll):
+def test_release__takes_its_jobs_calendar_and_kind_and_leaves_no_period_out_unasked(payroll):
     def release(**options):
         return payroll.client.release("send", after="pay", to="transfers", approved=lambda _: True, **options).name
 
@@ -42,11 +42,16 @@ def test_release__takes_its_jobs_calendar_and_kind_and_keeps_its_own_first_perio
     calendar = leasehold.Calendar("month", first=first, zone="UTC", catch_up=9, delay=62 * 86400)
     payroll.settle(period=calendar, kind="share-ratio", seal=leasehold.Seal(payee="payee", amount="amount"))
     sealed = [period for (period,) in payroll.query("SELECT DISTINCT period FROM payout ORDER BY 1")]
-    assert (release(first=sealed[1]), release()) == ("FINISHED", "ALREADY_FINISHED")
+    assert release(first=sealed[1]) == "FINISHED"
+    with pytest.raises(leasehold.LeaseError, match=f"{sealed[0]} to send them, or {sealed[1]} if they were paid"):
+        release()
     payroll.send()
     assert {one.reference.rpartition("/")[0] for one in payroll.bank} == {
         f"share-ratio/pay/{one}" for one in sealed[1:]
     }
+    assert (release(first=sealed[0]), release()) == ("FINISHED", "ALREADY_FINISHED")
+    payroll.send()
+    assert len(payroll.bank) == 3 * len(sealed)
 
 
 @pytest.mark.parametrize(("given", "record", "first"), rows("followers", 3))

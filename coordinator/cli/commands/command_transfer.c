@@ -113,10 +113,15 @@ static enum cli_exit run_ls(struct cli *cli) {
     if (cli->options.app_database != NULL &&
         !app_db_open(cli->options.app_database, CLI_QUERY_MS, &details.db, &details.error))
         return app_db_fail(cli, &details.error);
-    const struct listing listing = {&report_transfers, NOTHING, details.db != NULL ? &fill : NULL};
     const char *const parameters[] = {kind, lease, arguments_text(&cli->arguments, "state")};
-    enum cli_exit code = details.db != NULL && is_unknown(cli, kind, lease) ? list_recorded(cli, details.db, parameters)
-                                                                            : listing_run(cli, &listing, parameters);
+    bool is_released = (details.db == NULL && parameters[2] == NULL) || !is_unknown(cli, kind, lease);
+    const char *nothing =
+        is_released && parameters[2] != NULL
+            ? "the period is released, and no transfer is in that state; 'leasectl transfer count' has the totals"
+            : NOTHING;
+    const struct listing listing = {&report_transfers, nothing, details.db != NULL ? &fill : NULL};
+    enum cli_exit code = details.db != NULL && !is_released ? list_recorded(cli, details.db, parameters)
+                                                            : listing_run(cli, &listing, parameters);
     app_db_free(details.db);
     transfer_record_release(&details.record);
     return details.has_failed ? app_db_fail(cli, &details.error) : code;

@@ -1,6 +1,7 @@
 /* Runs the checks of an application, and reports what apply, guard check and stuck find; see checks.h. */
 #include "coordinator/cli/doctor/checks.h"
 
+#include "coordinator/cli/appdb/app_plans.h"
 #include "coordinator/cli/apply/scripts.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/compose/document.h"
@@ -87,9 +88,28 @@ static void ask_command(struct checks *checks, const struct cli_command *command
     call_release(&call);
 }
 
+/* A job that reads such a table without naming its guard reports that itself. */
+static bool has_own_guard(const struct setup_file *file, const char *table) {
+    struct buf wanted = BUF_INIT, guarded = BUF_INIT;
+    bool is_found = false;
+    app_plans_append_bare(table, &wanted);
+    for (const struct setup_section *one = file->sections; one < file->sections + file->count; one++) {
+        buf_reset(&guarded);
+        if (one->type == SETUP_GUARD)
+            app_plans_append_bare(setup_section_table(one), &guarded);
+        is_found |= strcmp(buf_text(&guarded), buf_text(&wanted)) == 0;
+    }
+    buf_release(&wanted);
+    buf_release(&guarded);
+    return is_found;
+}
+
 static void say_guard_finding(struct checks *checks, const struct document *row) {
     const char *table = document_text(row, "table"), *finding = document_text(row, "finding");
-    if (strcmp(document_text(row, "code"), "related_not_guarded") == 0)
+    bool is_related = strcmp(document_text(row, "code"), "related_not_guarded") == 0;
+    if (is_related && has_own_guard(&checks->plan.file, table))
+        return;
+    if (is_related)
         checks_say(checks, DOCTOR_WARNING, "related_table_open", table, NULL, "%s", finding);
     else
         checks_say(checks, document_is_true(row, "stops_starts") ? DOCTOR_PROBLEM : DOCTOR_WARNING, "guard", table,

@@ -56,6 +56,8 @@ def test_return__is_listed_and_sent_again_once_although_its_notice_repeats(month
     give_back(month, "김")
     assert "payment 1 of" in resolve(month, "김", "--returned").check(NO).err
     await_empty_outbox(month)
+    listed = month.ctl("transfer", "ls", f"{KIND}/{month.release_job}/{month.period}", "-s", "unpaid")
+    assert "no transfer is in that state" in listed.err
     assert (month.counts(), month.received()) == ({"sent": 3}, {"김": [1], "김/payment-2": [1], "bo": [2], "cy": [3]})
     assert ledger(month) == [["bo", "bo/payment-2", "cy", "김", "김/payment-2"], ["bo", "김"]]
     resolve(month, "김", "--returned", "--payment", "2").check(YES)

@@ -120,6 +120,15 @@ def test_silence__needs_a_check_and_a_reason(place, shop, line, cause):
     assert cause in Leasectl.of(place, app_database=shop.owner.url)("doctor", shop.file).check(DATA).err
 
 
+def test_related_table_with_a_guard_of_its_own__is_not_open(place, shop):
+    shop.owner.query("CREATE TABLE plan (id bigint PRIMARY KEY, rate int)")
+    shop.owner.query(
+        "CREATE TABLE partner (id bigint PRIMARY KEY, plan bigint, FOREIGN KEY (plan) REFERENCES plan (id))"
+    )
+    shop.write("[application]\nname = {name}\n[guard plan]\n[guard seller]\ntable = partner\n"), shop.set_up(place)
+    assert [check for check, _ in doctor(place, shop, YES, shop.file) if check == "related_table_open"] == []
+
+
 def test_kind_of_another_application__is_left_out(place, shop):
     def is_listed():
         rows = Leasectl.of(place)("doctor", shop.file, "--app-database", shop.owner.url, "-o", "json").json

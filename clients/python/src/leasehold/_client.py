@@ -27,7 +27,7 @@ from ._job.call import Call, Host, Outcome
 from ._job.catch_up import CatchUp
 from ._job.chunks import Part, Work, position_text
 from ._job.entries import entries_of
-from ._job.job import NAME_BYTES, Job, checks_of, for_period, steps_of
+from ._job.job import NAME_BYTES, Job, as_one_function, checks_of, for_period, steps_of
 from ._job.result import PeriodResult, read_result
 from ._job.seal import Seal
 from ._job.stopping import Calls
@@ -163,7 +163,7 @@ class Client:
         work: Work | Mapping[str, Work],
         *,
         reads: str | Iterable[str] | Callable[[Period], str | Iterable[str]] | None = None,
-        watch: Watches | Callable[[Period], Watches] = None,
+        watch: Watches | Callable[[Period], Watches] | Sequence[Watches | Callable[[Period], Watches]] = None,
         output: OutputColumn | Sequence[OutputColumn] | None = None,
         seal: Seal | None = None,
         keep: str | Iterable[str] = (),
@@ -204,8 +204,8 @@ class Client:
 
         - `reads`: the guarded resources, such as `contract/*`, or a function of a Period that returns them. Edits of
           these rows are blocked while the job runs. A job needs `reads` or `watch`; `reads=[]` says that it has neither.
-        - `watch`: a query, a Watch or a list of them, whose results must not change. `watch` may also be a function of
-          a Period.
+        - `watch`: a query, a Watch or a list of them, whose results must not change. `watch`, or a member of the list,
+          may also be a function of a Period.
         - `version`: a whole number, 0 by default. Raise the number with each change of your formula, or a half-paid
           period is paid by two formulas.
         - `exempt`: the tables that chunks may read unprotected, or that starting over may leave unchanged.
@@ -266,7 +266,7 @@ class Client:
             start=position_text(start),
             discard=discard,
             dispatch=dispatch,
-            watch=watch,
+            watch=as_one_function(watch),
             guard_database=guard_database or source,
             output=entries,
             keep=tuple(_listed(keep)),

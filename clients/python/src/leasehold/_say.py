@@ -46,6 +46,7 @@ SENT_BY_EARLIER_CODE = Message("sent_by_earlier_code", "earlier code of this job
 OUTBOX_DENIED = Message("outbox_denied", "{0} may not use the outbox. Run 'leasectl apply' with its login and [transfers] in the set-up file, and then let the application reconnect: {1}")
 NO_CALENDAR = Message("no_calendar", "the release {0} cannot take its calendar from the job {1}, because this database has no calendar of a sealed job with that name. Call that job first, and check its name and its database")
 KIND_AMBIGUOUS = Message("no_calendar", "the release {0} needs a kind, because {1} have a job {2}")
+FIRST_LATER = Message("no_calendar", "the job {0} begins with {1}, but its release {2} begins with {3}, so the periods between would stay unpaid. Give the release a first: {1} to send them, or {3} if they were paid by other means")
 FIRST_UNKNOWN = Message("no_calendar", "the release {0} has run with a calendar of its own, whose first period is not recorded. Pass that period as first, so that no earlier one is paid again")
 NOT_FROM_OUTBOX = Message("not_from_outbox", "not deleted: the outbox in the worker's database has not sent this key. It was withdrawn, or it comes from a copy of the database, from another application or from before a restore")
 TRANSFER_NOT_FROM_OUTBOX = Message("not_from_outbox", "not sent: the outbox in the worker's database has not sent this transfer. It was withdrawn, or it comes from a copy of the database, from another application or from before a restore")

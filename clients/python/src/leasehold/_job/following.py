@@ -20,7 +20,7 @@ def first_of(given: str | None, own: Json | None, earlier: Json) -> str | None:
     if given is not None:
         return given
     first: str | None = (earlier if own is None else own).get("terms", {}).get("first")
-    return first
+    return first if first and first <= earlier["terms"]["first"] else None
 
 
 def follow(
@@ -34,9 +34,10 @@ def follow(
         raise LeaseError(say.NO_CALENDAR(name, after))
     if len(kinds) > 1:
         raise LeaseError(say.KIND_AMBIGUOUS(name, " and ".join(sorted(kinds)), after))
-    earlier = rows[f"{kinds[0]}/{after}"]
-    if not (first := first_of(first, rows.get(f"{kinds[0]}/{name}"), earlier)):
-        raise LeaseError(say.FIRST_UNKNOWN(name))
+    earlier, own = rows[f"{kinds[0]}/{after}"], rows.get(f"{kinds[0]}/{name}")
     terms = earlier["terms"]
+    if not (first := first_of(first, own, earlier)):
+        stored = (own or {}).get("terms", {}).get("first")
+        raise LeaseError(say.FIRST_LATER(after, terms["first"], name, stored) if stored else say.FIRST_UNKNOWN(name))
     times = {"delay": terms["delay_ms"] / 1000, "late_after": terms["late_ms"] / 1000}
     return kinds[0], Calendar(terms["every"], first=first, zone=terms["zone"], catch_up=terms.get("catch_up"), **times)

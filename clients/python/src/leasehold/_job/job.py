@@ -129,6 +129,18 @@ def checks_of(check: Work | Mapping[str, Work] | None) -> dict[str, Work]:
     return {getattr(check, "__name__", "").replace("<lambda>", ""): check}
 
 
+def as_one_function(watch: Any) -> Any:
+    """A list may have functions of the period among its queries."""
+    if not (isinstance(watch, list | tuple) and any(map(callable, watch))):
+        return watch
+
+    def queries_of(period: Period) -> list[Any]:
+        found = (for_period(one, period) for one in watch)
+        return [query for one in found for query in (one if isinstance(one, list | tuple) else [one])]
+
+    return queries_of
+
+
 def for_period(declared: Any, period: Period) -> Any:
     """`reads` and `watch` may be functions of the period."""
     return declared(period) if callable(declared) else declared

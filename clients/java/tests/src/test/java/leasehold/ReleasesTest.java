@@ -45,7 +45,7 @@ class ReleasesTest {
     }
 
     @Test
-    void aReleaseTakesItsJobsCalendarAndKindAndKeepsItsOwnFirstPeriod() {
+    void aReleaseTakesItsJobsCalendarAndKindAndLeavesNoPeriodOutUnasked() {
         YearMonth last = YearMonth.now(ZoneOffset.UTC).minusMonths(2);
         Supplier<JobCall> release = () -> payroll.client.job("send").after("pay");
         assertTrue(assertThrows(LeaseException.class, () -> release.get().release("transfers", result -> true))
@@ -56,9 +56,12 @@ class ReleasesTest {
                 .seal("payee", "amount").execute(payroll::pay);
         List<String> sealed = payroll.query("SELECT DISTINCT period FROM payout ORDER BY 1");
         release.get().first(sealed.get(1)).release("transfers", result -> true);
-        assertEquals(JobOutcome.ALREADY_FINISHED, release.get().release("transfers", result -> true));
+        assertTrue(assertThrows(LeaseException.class, () -> release.get().release("transfers", result -> true))
+                .getMessage().contains(sealed.get(0) + " to send them, or " + sealed.get(1) + " if they were paid"));
         assertEquals(sealed.stream().skip(1).map(period -> "share-ratio/pay/" + period).toList(),
                 payroll.query("SELECT DISTINCT run FROM leasehold_due ORDER BY 1"));
+        assertEquals(JobOutcome.FINISHED, release.get().first(sealed.get(0)).release("transfers", result -> true));
+        assertEquals(JobOutcome.ALREADY_FINISHED, release.get().release("transfers", result -> true));
     }
 
     @ParameterizedTest

@@ -30,7 +30,8 @@ public record Following(String kind, CalendarCall.Terms terms) {
      * @return null if it is refused
      */
     public static String firstOf(String given, JsonNode own, String ofEarlier) {
-        return given != null ? given : own == null ? ofEarlier : own.at("/terms/first").textValue();
+        String stored = own == null ? ofEarlier : own.at("/terms/first").textValue();
+        return given != null ? given : stored != null && stored.compareTo(ofEarlier) <= 0 ? stored : null;
     }
 
     /**
@@ -48,9 +49,12 @@ public record Following(String kind, CalendarCall.Terms terms) {
                     : Say.KIND_AMBIGUOUS.of(job, String.join(" and ", kinds), after));
         }
         JsonNode terms = declared != null ? describe(declared) : rows.get(kinds.get(0) + "/" + after).get("terms");
-        String begin = firstOf(first, rows.get(kinds.get(0) + "/" + job), terms.path("first").asText());
+        JsonNode own = rows.get(kinds.get(0) + "/" + job);
+        String begin = firstOf(first, own, terms.path("first").asText());
         if (begin == null) {
-            throw new LeaseException(Say.FIRST_UNKNOWN.of(job));
+            String stored = own.at("/terms/first").textValue();
+            throw new LeaseException(stored == null ? Say.FIRST_UNKNOWN.of(job)
+                    : Say.FIRST_LATER.of(after, terms.path("first").asText(), job, stored));
         }
         var calendar = new Calendar(Calendar.Unit.valueOf(terms.path("every").asText().toUpperCase(Locale.ROOT)), begin,
                 terms.path("zone").asText(), Duration.ofMillis(terms.path("delay_ms").asLong()));

@@ -51,6 +51,7 @@ public interface Say {
     Message OUTBOX_DENIED = new Message("outbox_denied", "{0} may not use the outbox. Run 'leasectl apply' with its login and [transfers] in the set-up file, and then let the application reconnect: {1}");
     Message NO_CALENDAR = new Message("no_calendar", "the release {0} cannot take its calendar from the job {1}, because this database has no calendar of a sealed job with that name. Call that job first, and check its name and its database");
     Message KIND_AMBIGUOUS = new Message("no_calendar", "the release {0} needs a kind, because {1} have a job {2}");
+    Message FIRST_LATER = new Message("no_calendar", "the job {0} begins with {1}, but its release {2} begins with {3}, so the periods between would stay unpaid. Give the release a first: {1} to send them, or {3} if they were paid by other means");
     Message FIRST_UNKNOWN = new Message("no_calendar", "the release {0} has run with a calendar of its own, whose first period is not recorded. Pass that period as first, so that no earlier one is paid again");
     Message NOT_FROM_OUTBOX = new Message("not_from_outbox", "not deleted: the outbox in the worker's database has not sent this key. It was withdrawn, or it comes from a copy of the database, from another application or from before a restore");
     Message TRANSFER_NOT_FROM_OUTBOX = new Message("not_from_outbox", "not sent: the outbox in the worker's database has not sent this transfer. It was withdrawn, or it comes from a copy of the database, from another application or from before a restore");
