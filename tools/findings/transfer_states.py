@@ -100,7 +100,8 @@ def write_page() -> str:
         f"| `--{name.replace('_', '-')}` | {one['meaning']} | {codes(one['from'])} | `{one['to']}` |\n"
         for name, one in VERDICTS.items()
     )
-    return f"""{(FOLDER / "transfers.md").read_text(encoding="utf-8").replace("../docs/reference/", "").replace("../docs/", "../")}
+    head = (FOLDER / "transfers.md").read_text(encoding="utf-8")
+    return f"""{head.replace("../docs/reference/", "").replace("../docs/", "../")}
 <!-- {NOTICE} -->
 
 ## States

@@ -203,7 +203,7 @@ class Client:
         **What the job reads**
 
         - `reads`: the guarded resources, such as `contract/*`, or a function of a Period that returns them. Edits of
-          these rows are blocked while the job runs. A job needs `reads` or `watch`; `reads=[]` says that it has neither.
+          these rows are blocked while the job runs. A job needs `reads` or `watch`, or else `reads=[]`.
         - `watch`: a query, a Watch or a list of them, whose results must not change. `watch`, or a member of the list,
           may also be a function of a Period.
         - `version`: a whole number, 0 by default. Raise the number with each change of your formula, or a half-paid
