@@ -9,6 +9,7 @@ A host is a process with the application and its worker. It answers each call wi
 import contextlib
 import json
 import os
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -56,18 +57,21 @@ def django(page, shop, folder, environment):
     storages = cached(STORAGES.replace("==", "-"), lambda target: run([*pip, target]))
     path = join([ROOT / "clients/python/src", storages, folder, HOSTS, os.environ["PYTHONPATH"]])
     environment |= {"DATABASE": json.dumps(settings), "PYTHONPATH": path, "DJANGO_SETTINGS_MODULE": "settings"}
-    python, code = [python_environment() / "bin/python", "-B"], named_blocks(f"{page}-django.md")
+    python = [python_environment() / "bin/python", "-B"]
     (folder / "files").mkdir()
     (folder / "files/__init__.py").touch()
-    (folder / "files/models.py").write_text(code["models"])
     if page == "trash":
-        (folder / "files/service.py").write_text(code["service"])
+        (folder / "files/models.py").write_text(snippet("trash-django.md", "models"))
+        (folder / "files/service.py").write_text(snippet("trash-django.md", "service"))
         run([*python, HOSTS / "host.py", "migrate"], env=environment)
         return [*python, HOSTS / "host.py"], "files_"
-    environment["PAGE_SETTINGS"] = code["settings"]
+    environment["PAGE_SETTINGS"] = snippet("cleanup-django.md", "settings")
+    shutil.copy(HOSTS / "document_model.py", folder / "files/models.py")
+    shutil.copy(HOSTS / "document_tests.py", folder / "files/tests.py")
     run([*python, "-m", "django", "makemigrations", "files"], env=environment)
-    (folder / "files/migrations/0002_outbox.py").write_text(code["migration"])
-    (folder / "files/tests.py").write_text(code["tests"])
+    (folder / "files/migrations/0002_outbox.py").write_text(
+        snippet("files-django.md", "migration").replace("shop", "files")
+    )
     run([*python, "-m", "django", "migrate"], env=environment)
     return [*python, HOSTS / "documents.py"], "files_"
 
@@ -192,7 +196,7 @@ class Archive(Site):
 
     def run_page_command(self, words, **environment):
         """The manual's command line that has these words. Returns its findings."""
-        pages = (f"cleanup-{self.framework.__name__}.md", "cleanup-operations.md")
+        pages = ("cleanup-operations.md", f"cleanup-{self.framework.__name__}.md")
         start = "python manage.py " if self.framework is django else "java -jar app.jar "
         lines = [line for page in pages for text in named_blocks(page).values() for line in text.splitlines()]
         line = next(line for line in lines if line.startswith(start) and words in line)

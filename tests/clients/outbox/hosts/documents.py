@@ -1,4 +1,7 @@
-"""An application with the model of docs/files/cleanup-django.md, and its worker. file_service.py lists the calls."""
+"""An application with document_model.py and the settings of cleanup-django.md, and its worker.
+
+file_service.py lists the calls.
+"""
 
 import os
 import sys
