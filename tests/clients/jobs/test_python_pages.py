@@ -149,7 +149,7 @@ print("sent", sum(bank.paid.values()), "in", len(bank.calls), "calls")
     assert f"sent {owed} in {PAYEES + 1} calls" in said
     assert shop.query("SELECT count(*) FROM shop_receipt") == [(PAYEES - 2,)]
     problems = [one["subject"] for one in place.ctl_json("stuck", ok=(0, 1)) if "royalties" in one["subject"]]
-    assert problems == [f"transfers/settlement/royalties/{month}/{payee}" for payee in (17, 1)]
+    assert sorted(problems) == [f"transfers/settlement/royalties/{month}/{payee}" for payee in (1, 17)]
 
 
 def test_rehearsal__passes_for_the_pages_job(shop, tmp_path):

@@ -8,8 +8,10 @@ from waiting import eventually
 
 RULES = rows("transfers", 7)
 ENDINGS = """SELECT DISTINCT ON (j.subject) j.subject,
-                    concat_ws(' ', CASE j.state WHEN 'ready' THEN 'later' ELSE j.state END, (l.health).code)
+                    concat_ws(' ', CASE j.state WHEN 'ready' THEN 'later' ELSE j.state END,
+                              CASE WHEN p.is_disputed THEN 'disputed' ELSE (l.health).code END)
                FROM lease.journal j JOIN lease.lease l ON (l.kind, l.lease) = (j.kind, j.subject)
+               LEFT JOIN lease.transfer_payment p ON (p.kind, p.lease) = (l.kind, l.lease)
               WHERE j.kind = %s AND j.event IN ('finished', 'failed', 'released') ORDER BY j.subject, j.number"""
 
 
