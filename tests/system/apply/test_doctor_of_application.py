@@ -135,7 +135,7 @@ def test_kind_of_another_application__is_left_out(place, shop):
         return ("paused", kind) in [(row["check"], row.get("subject")) for row in rows]
 
     kind = f"files-{secrets.token_hex(3)}"
-    shop.write("[application]\nname = {name}\n[jobs]\n"), shop.set_up(place)
+    shop.write("[application]\nname = {name}\n[jobs]\n"), shop.apply(place).check(YES)
     place.ctl("kind", "add", kind, "--mode", "pool"), place.ctl("pause", kind, "--actor", "ann", "--reason", "a test")
     assert is_listed()
     place.database.query("UPDATE lease.kind SET outbox_of = 'another' WHERE kind = %s", [kind])
