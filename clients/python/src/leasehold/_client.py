@@ -279,7 +279,8 @@ class Client:
             after=after,
             sealing=seal._describe(entries) if seal else None,
         )
-        return self._call(job, period, source, reads or (), Terms(ttl, timeout, None), wait, expect_every)
+        reads = () if reads is None else reads
+        return self._call(job, period, source, reads, Terms(ttl, timeout, None), wait, expect_every)
 
     def release(
         self,
