@@ -181,6 +181,17 @@ class BatchTest extends Books {
 
     @Test
     void aRefusedCommitOfAFaultTolerantStepNamesItsCause() {
+        assertNamesTheLostLease(() -> { });
+    }
+
+    @Test
+    void aStepWhoseWriteFailsAfterTheLossOfItsLeaseNamesTheLoss() {
+        assertNamesTheLostLease(() -> {
+            throw new IllegalStateException("as from a fenced table whose pin has ended");
+        });
+    }
+
+    private void assertNamesTheLostLease(Runnable afterLoss) {
         skips = true;
         JobExecution[] refused = {null};
         assertThrows(LeaseException.class, () -> settle(job -> {
@@ -191,6 +202,7 @@ class BatchTest extends Books {
                 for (int i = 0; i < 1200 && lease.isHeld(); i++) {
                     Thread.sleep(50);
                 }
+                afterLoss.run();
             });
             refused[0] = launch(same -> same, step("pay", job.fence()), job.fence());
         }));

@@ -10,7 +10,9 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import leasehold.Lease;
 import leasehold.LeaseException;
+import leasehold.LeaseLostException;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.batch.core.BatchStatus;
 import org.springframework.batch.core.ExitStatus;
@@ -236,6 +238,18 @@ record Execution(Object job) {
             List<Throwable> unwrapped = failures.stream().map(Execution::unwrap).distinct().toList();
             failures.clear();
             failures.addAll(unwrapped);
+        }
+    }
+
+    /** A fenced table may refuse a write of the lost lease before the client refuses the commit. */
+    void nameLossOf(Lease lease) {
+        List<?> failures = (List<?>) call(job, "getAllFailureExceptions");
+        if (!failures.isEmpty() && failures.stream().noneMatch(LeaseException.class::isInstance)) {
+            try {
+                lease.check();
+            } catch (LeaseLostException lost) {
+                call(job, "addFailureException", lost);
+            }
         }
     }
 

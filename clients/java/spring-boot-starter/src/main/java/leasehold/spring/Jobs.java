@@ -74,6 +74,7 @@ final class Jobs {
             return;
         }
         execution.unwrapRefusals();
+        holders.stream().filter(one -> one.onEnd != REMOTE).forEach(one -> execution.nameLossOf(one.lease));
         for (int i = holders.size(); i > 0; i--) {
             holders.get(i - 1).onEnd.run();
         }
