@@ -7,7 +7,7 @@ from java_client import jdbc_url
 from royalties import java_sources, royalty_shop
 from spring_builds import kit, libraries, run_junit, starter
 
-TESTS = {"JobTest": 26, "BatchTest": 11, "BatchTest$Apart": 12}
+TESTS = {"JobTest": 26, "BatchTest": 11, "BatchTest$Apart": 13}
 slow = pytest.mark.slow
 
 
