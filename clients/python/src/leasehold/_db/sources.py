@@ -2,7 +2,8 @@
 
 import re
 
-_TOKEN = re.compile(r"""/\*.*?\*/|--[^\n]*|'[^']*'|"[^"]*"|`[^`]*`|[\w$]+|\S""", re.DOTALL)
+TOKEN = re.compile(r"""/\*.*?\*/|--[^\n]*|'[^']*'|"[^"]*"|`[^`]*`|[\w$]+|\S""", re.DOTALL)
+"""A comment, a quoted text or name, a word or a sign, in any dialect."""
 _SOURCE = "a source"
 _BEGINNINGS = ("from", "join", "straight_join", "table")
 _ENDS = ("select", "where", "group", "order", "having", "limit", "window", "values")
@@ -11,7 +12,7 @@ _ENDS = ("select", "where", "group", "order", "having", "limit", "window", "valu
 def sources_of(query: str) -> set[str]:
     """In lower case. A column or an alias that has a table's name is none of them."""
     found, in_from, is_due, last = set[str](), [False], False, ""
-    for token in (one for one in _TOKEN.findall(query.lower()) if not one.startswith(("/*", "--"))):
+    for token in (one for one in TOKEN.findall(query.lower()) if not one.startswith(("/*", "--"))):
         if token == "(":
             in_from.append(is_due)
         elif token == ")":

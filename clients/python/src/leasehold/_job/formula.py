@@ -1,10 +1,10 @@
 """What the SQL of a sealed amount reads. It serves only to refuse a seal; the server decides how rows are grouped."""
 
-import re
 from collections.abc import Collection
 from typing import NamedTuple
 
-_TOKEN = re.compile(r"""(?s)/\*.*?\*/|--[^\n]*|'[^']*'|"[^"]*"|`[^`]*`|[\w$]+|\S""")
+from .._db.sources import TOKEN
+
 _AGGREGATES = {"sum", "min", "max", "avg", "count", "total"}
 _CONDITIONS = {"case", "if", "iif", "nullif"}
 
@@ -21,7 +21,7 @@ class Formula:
     """All names are in lower case, without quotes."""
 
     def __init__(self, text: str) -> None:
-        self._text, self._tokens = text, list(_TOKEN.finditer(text))
+        self._text, self._tokens = text, list(TOKEN.finditer(text))
         self._words = [token[0].strip('"`').lower() for token in self._tokens]
         self._outside = list[str]()
         self._ends = dict[int, int]()

@@ -11,7 +11,8 @@ import java.util.regex.Pattern;
 
 /** The tables that a query may read, judged by its text. The rules are in tests/clients/rules/sources.txt. */
 public final class Sources {
-    private static final Pattern TOKEN =
+    /** A comment, a quoted text or name, a word or a sign, in any dialect. */
+    public static final Pattern TOKEN =
             Pattern.compile("(?sU)/\\*.*?\\*/|--[^\\n]*|'[^']*'|\"[^\"]*\"|`[^`]*`|[\\w$]+|\\S");
     private static final String SOURCE = "a source";
     private static final List<String> BEGINNINGS = List.of("from", "join", "straight_join", "table");

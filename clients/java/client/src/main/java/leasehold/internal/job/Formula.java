@@ -9,15 +9,13 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.MatchResult;
-import java.util.regex.Pattern;
+import leasehold.internal.jdbc.Sources;
 
 /**
  * What the SQL of a sealed amount reads. It serves only to refuse a seal; the server decides how rows are grouped. All
  * names are in lower case, without quotes.
  */
 final class Formula {
-    private static final Pattern TOKEN =
-            Pattern.compile("(?sU)/\\*.*?\\*/|--[^\\n]*|'[^']*'|\"[^\"]*\"|`[^`]*`|[\\w$]+|\\S");
     private static final Set<String> AGGREGATES = Set.of("sum", "min", "max", "avg", "count", "total");
     private static final Set<String> CONDITIONS = Set.of("case", "if", "iif", "nullif");
 
@@ -37,7 +35,7 @@ final class Formula {
 
     Formula(String text) {
         this.text = text;
-        tokens = TOKEN.matcher(text).results().toList();
+        tokens = Sources.TOKEN.matcher(text).results().toList();
         words = tokens.stream().map(token -> token.group().replaceAll("^[\"`]|[\"`]$", "").toLowerCase(Locale.ROOT))
                 .toList();
         for (int at = 0, depth = 0, start = 0; at < words.size(); at++) {
