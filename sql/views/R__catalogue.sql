@@ -92,6 +92,7 @@ CREATE OR REPLACE VIEW lease.finding_types (code, choices, forbids) AS VALUES
   ('metrics_poll', NULL::text[], NULL::text[]),
   ('not_visible', NULL::text[], NULL::text[]),
   ('unprotected_read', NULL::text[], NULL::text[]),
+  ('watched_in_name_only', NULL::text[], NULL::text[]),
   ('updated_apart', NULL::text[], NULL::text[]),
   ('undiscarded_write', NULL::text[], '{redo}'::text[]),
   ('position_repeats', NULL::text[], NULL::text[]),

@@ -7,7 +7,7 @@ from java_client import jdbc_url
 from royalties import java_sources
 from spring_builds import kit, libraries, mysql_jdbc_url, run_junit, starter
 
-TESTS = {"LoopShapesTest": 17, "BatchShapesTest": 9, "EditsTest": 12}
+TESTS = {"LoopShapesTest": 17, "BatchShapesTest": 9, "EditsTest": 13}
 
 
 def rehearse(boot, url):

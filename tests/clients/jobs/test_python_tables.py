@@ -83,7 +83,6 @@ def reported(job):
         ("share", {}, None),
         ("settled", {}, None),
         ("exchange", {"watch": "SELECT factor FROM exchange"}, None),
-        ("exchange", {"watch": "SELECT id AS exchange FROM seller"}, "exchange"),
         ("factors", {"watch": "SELECT factor FROM factors"}, None),
         ("factors", {"exempt": "Exchange"}, None),
     ],
@@ -92,6 +91,19 @@ def test_read(job, caplog, read, options, table):
     assert job(doing(job, f"SELECT * FROM {read}"), **options) is Outcome.FINISHED
     assert reported(job) == ([f"its chunks read {table}"] if table else [])
     assert ("neither guarded nor watched" in caplog.text) == bool(table) and "cannot see" not in caplog.text
+
+
+def test_table_that_a_watch_has_only_as_an_alias__is_reported_and_is_no_doubt(job):
+    def has_doubts(period):
+        run = f"settlement/{job.name}/{period}"
+        return "doubts" in str(job.shop.query(f"SELECT last_position FROM leasehold_job WHERE run = '{run}'"))
+
+    watch = "SELECT id AS exchange FROM seller"
+    job(doing(job, "SELECT * FROM exchange"), watch=watch, period=MAY)
+    (report,) = reported(job)
+    assert "read exchange, but a watched query has only a column or an alias" in report and not has_doubts(MAY)
+    job(doing(job, "SELECT * FROM exchange", "SELECT * FROM album"), watch=watch, period=JUNE)
+    assert sorted(reported(job)) == ["its chunks read album", report.replace(MAY, JUNE)] and has_doubts(JUNE)
 
 
 def test_read__of_an_earlier_attempt_stays_in_stuck_until_a_period_does_without(job):

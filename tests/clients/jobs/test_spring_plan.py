@@ -16,7 +16,7 @@ from shops import shop_on
 from spring_builds import CLIENTS, compile_java, join, kit, libraries, run_junit, starter
 from waiting import eventually
 
-TESTS = {"CalendarTest": 17, "PlanTest": 20, "BatchPlanTest": 23, "TablesTest": 14}
+TESTS = {"CalendarTest": 17, "PlanTest": 20, "BatchPlanTest": 23, "TablesTest": 15}
 slow = pytest.mark.slow
 
 

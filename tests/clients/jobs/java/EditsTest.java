@@ -209,6 +209,15 @@ class EditsTest extends Shapes {
     }
 
     @Test
+    void aTableThatAWatchHasOnlyAsAnAlias() throws Exception {
+        var code = paying(id -> charge());
+        JobCall call = job(PAYOUT).exempt("sale").watch("SELECT id AS charge FROM contract");
+        passes(call, code);
+        fails(() -> rehearse(call, code, Rehearsal::failOnDoubts), "read charge, but", "[watched_in_name_only]");
+        rehearse(call.watch("SELECT rate FROM charge"), code, Rehearsal::failOnDoubts);
+    }
+
+    @Test
     void aTableThatIsReadAndWritten() throws Exception {
         Consumer<Integer> settle = sale -> {
             pay(sale, jdbc.queryForObject("SELECT amount FROM sale WHERE id = ?", int.class, sale));

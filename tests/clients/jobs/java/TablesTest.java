@@ -78,6 +78,16 @@ class TablesTest extends Earnings {
     }
 
     @Test
+    void aTableThatAWatchHasOnlyAsAnAliasIsReportedAndIsNoDoubt(CapturedOutput log) throws Exception {
+        assertEquals(FINISHED, june().watch("SELECT id AS receipt FROM contract")
+                .execute(payAnd("SELECT * FROM receipt")));
+        assertReported("read receipt, but a watched query has only a column or an alias", log);
+        String plan = OTHER.queryForList("SELECT last_position FROM leasehold_job WHERE run LIKE ?", String.class,
+                "%/" + name + "/" + JUNE).toString();
+        assertTrue(plan.contains("output") && !plan.contains("doubts"), plan);
+    }
+
+    @Test
     void guardedWatchedAndWrittenTablesRaiseNoAlarm(CapturedOutput log) throws Exception {
         assertEquals(FINISHED, monthly().watch("SELECT amount FROM exchange WHERE amount > ?", 0).execute(payAnd(
                 "SELECT * FROM share", "SELECT * FROM receipt", "INSERT INTO fee VALUES (1)", "SELECT * FROM fee")));

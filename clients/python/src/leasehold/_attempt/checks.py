@@ -136,8 +136,12 @@ class Basis:
     def guarded_types(self) -> set[str]:
         return set()
 
+    def watched_tables(self) -> set[str]:
+        """The tables that the watched queries read from."""
+        return set()
+
     def watched_names(self) -> set[str]:
-        """The tables that the watched queries name."""
+        """The words in the watched queries that may be tables."""
         return set()
 
     def names_watched_in(self, site: sql.Description) -> set[str]:

@@ -85,11 +85,14 @@ class RunBasis(Basis):
     def guarded_types(self) -> set[str]:
         return self._guarded
 
-    def watched_names(self) -> set[str]:
+    def watched_tables(self) -> set[str]:
         return {name for watcher in self._watchers for name in watcher.sources}
 
+    def watched_names(self) -> set[str]:
+        return {name for watcher in self._watchers for _, name in watcher.names}
+
     def names_watched_in(self, site: sql.Description) -> set[str]:
-        return {name for one in self._watchers if one.is_compared_in(site) for name in one.sources}
+        return {name for one in self._watchers if one.is_compared_in(site) for _, name in one.names}
 
     def explain_watches(self, ask: Callable[[Any], T]) -> list[T]:
         return [found for watcher in self._watchers if (found := watcher.explain(ask)) is not None]

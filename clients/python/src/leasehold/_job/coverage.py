@@ -23,11 +23,11 @@ def _declared(job: Job) -> frozenset[str]:
 
 def find_unprotected(
     job: Job, period: str, parts: Iterable[Row], basis: Basis, transactions: Transactions
-) -> str | None:
-    """Describes what the chunks have read although an edit would go unnoticed. What they write is their own."""
+) -> frozenset[str]:
+    """The tables that the chunks have read although an edit would go unnoticed. What they write is their own."""
     touched = Note.highest(row.note for row in parts).touched
-    if not (left := touched.reads - touched.writes - _declared(job) - tables.bare(basis.watched_names())):
-        return None
+    if not (left := touched.reads - touched.writes - _declared(job) - tables.bare(basis.watched_tables())):
+        return left
     with transactions.begin() as (_, driver, _):
         if job.after:
             earlier = Record(job.run_of(period, job.after)).read_in(driver).get(PERIOD, Row())
@@ -38,9 +38,17 @@ def find_unprotected(
             left -= tables.find_seemingly_read(driver, touched.writes)
     for watched in basis.explain_watches(lambda driver: tables.find_touched(driver, job.name)) if left else ():
         left -= watched.reads if watched else set()
-    if not left:
-        return None
-    return say.UNPROTECTED_READ(", ".join(sorted(left)))
+    return left
+
+
+def describe_unprotected(found: frozenset[str], basis: Basis) -> tuple[str | None, str | None]:
+    """A doubt, and a report that is none. The report has the tables whose names are words of a watched query:
+    jobs that were written for 0.6.0 may rely on the release of their periods."""
+    named = found & tables.bare(basis.watched_names())
+    return (
+        say.UNPROTECTED_READ(", ".join(sorted(found - named))) if found - named else None,
+        say.WATCHED_IN_NAME_ONLY(", ".join(sorted(named))) if named else None,
+    )
 
 
 def find_misread_bounds(job: Job, period: Period, basis: Basis) -> str | None:
@@ -76,7 +84,7 @@ def is_blind(job: Job, parts: Iterable[Row], driver: Any, discarded: Iterable[st
 
 def find_own_change(written: Iterable[str], basis: Basis) -> str:
     """What to add to the cause when a watched query has changed. Empty if it reads no table that the chunks write."""
-    if not (basis.has_changed_watch and (both := sorted(tables.bare(basis.watched_names()).intersection(written)))):
+    if not (basis.has_changed_watch and (both := sorted(tables.bare(basis.watched_tables()).intersection(written)))):
         return ""
     return say.OWN_CHANGE(", ".join(both))
 

@@ -407,7 +407,10 @@ class Settlement(chunks.Progress):
         self._warn_of(Note.highest(row.note for row in rows).repeat)
         try:
             apart = coverage.find_updated_apart(self._job, rows, self._attempt.updated_apart)
-            read = coverage.find_unprotected(self._job, self._period.name, rows, basis, self._transactions)
+            unprotected = coverage.find_unprotected(self._job, self._period.name, rows, basis, self._transactions)
+            read, report = coverage.describe_unprotected(unprotected, basis)
+            if report:
+                self._warn(report)
             self._warn_of(apart, read, coverage.find_misread_bounds(self._job, self._period, basis))
             self._warn_of(self._detours.describe(self._job, basis, self._transactions))
         except Exception as error:  # a report must not keep a period from finishing

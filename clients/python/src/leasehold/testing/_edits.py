@@ -80,11 +80,12 @@ class Edits:
     def doubt_reads(self, tables: Iterable[str]) -> list[str]:
         """Of tables that the chunks read. A child that the amounts depend on is taken for guarded, but one that is
         only loaded is easily overlooked."""
-        guarded = self._protection.named - (self._protection.children - {one.table for one in self.followed})
+        followed, read = {one.table for one in self.followed}, set(tables) - {table for table, _ in self._written}
+        guarded = self._protection.named - (self._protection.children - followed)
         return [
             say.UNPROTECTED_READ_REHEARSED(table, f'exempt=["{table}"]', f'watch="SELECT * FROM {table}"')
-            for table in sorted(set(tables) - guarded - {table for table, _ in self._written})
-        ]
+            for table in sorted(read - guarded)
+        ] + [say.WATCHED_IN_NAME_ONLY(table) for table in sorted(self._protection.alike & (read | followed))]
 
     def clear_caches(self) -> None:
         for cache in self._caches:

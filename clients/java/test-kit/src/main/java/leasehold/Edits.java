@@ -77,21 +77,24 @@ final class Edits {
             doubts.add("assumed that " + assumed + " is guarded; call guarded to check that");
         }
         if (protection.isCertain() && !job.hasEarlierJob()) {
-            after.tables().keySet().stream().filter(table -> first.reads.contains(Snapshot.bare(table)))
-                    .filter(table -> !isAccountedFor(table, job)).forEach(table -> doubts.add(
-                            Say.UNPROTECTED_READ_REHEARSED.of(table, "exempt = \"" + table + "\"",
-                                    "watch = \"SELECT * FROM " + table + "\"")));
+            after.tables().keySet().forEach(table -> doubtRead(table, first.reads.contains(Snapshot.bare(table)), job));
         }
         return doubts;
     }
 
     /** A child that the amounts depend on is taken for guarded. One that is only loaded is easily overlooked. */
-    private boolean isAccountedFor(String table, Outline job) {
+    private void doubtRead(String table, boolean isNamedByChunks, Outline job) {
         String bare = Snapshot.bare(table);
         boolean isFollowed = followed.stream().anyMatch(input -> input.table().equals(table));
-        return job.exempt().contains(bare) || job.output().contains(bare) || !Outline.isUsers(bare)
-                || written.stream().anyMatch(column -> column.startsWith(table + "."))
-                || protection.named().contains(table) && (isFollowed || !protection.children().contains(table));
+        boolean isRead = isNamedByChunks && Outline.isUsers(bare) && !job.exempt().contains(bare)
+                && !job.output().contains(bare) && written.stream().noneMatch(column -> column.startsWith(table + "."));
+        boolean isGuarded = protection.named().contains(table) && (isFollowed || !protection.children().contains(table));
+        if (protection.alike().contains(table) && (isRead || isFollowed)) {
+            doubts.add(Say.WATCHED_IN_NAME_ONLY.of(table));
+        } else if (isRead && !isGuarded) {
+            doubts.add(Say.UNPROTECTED_READ_REHEARSED.of(table, "exempt = \"" + table + "\"",
+                    "watch = \"SELECT * FROM " + table + "\""));
+        }
     }
 
     /** Also finds the columns that are written. */

@@ -12,9 +12,10 @@ import leasehold.internal.job.Outline;
  *
  * @param named the tables that are known to be guarded or watched, and the children that may be
  * @param children those of them that a guard may just as well leave out
+ * @param alike those of them that only share their name with a column or an alias of a watch; they get a doubt
  * @param isCertain whether no other table is; a job that declares no basis claims that nothing changes
  */
-record Protection(Set<String> named, Set<String> children, boolean isCertain) {
+record Protection(Set<String> named, Set<String> children, Set<String> alike, boolean isCertain) {
     /** @param guarded as the test has named them, or null */
     static Protection of(Outline job, Snapshot snapshot, Snapshot.Reader database, Set<String> guarded) {
         Set<String> named = among(snapshot, job.watchedTables());
@@ -25,9 +26,9 @@ record Protection(Set<String> named, Set<String> children, boolean isCertain) {
                 }
             }
             named.addAll(guarded);
-            return new Protection(named, Set.of(), true);
+            return new Protection(named, Set.of(), addAlike(named, job, snapshot), true);
         }
-        boolean isCertain = !job.types().isEmpty() || !job.watchedTables().isEmpty();
+        boolean isCertain = !job.types().isEmpty() || !job.watchedWords().isEmpty();
         Set<String> sure = new HashSet<>(named);
         for (String type : job.types()) {
             Set<String> installed = among(snapshot, database.findGuarded(type));
@@ -38,11 +39,19 @@ record Protection(Set<String> named, Set<String> children, boolean isCertain) {
         }
         Set<String> children = new HashSet<>(named);
         children.removeAll(sure);
-        return new Protection(named, children, isCertain);
+        return new Protection(named, children, addAlike(named, job, snapshot), isCertain);
     }
 
     boolean covers(String table) {
         return !isCertain || named.contains(table);
+    }
+
+    /** Returns what it has added. */
+    private static Set<String> addAlike(Set<String> named, Outline job, Snapshot snapshot) {
+        Set<String> alike = among(snapshot, job.watchedWords());
+        alike.removeAll(named);
+        named.addAll(alike);
+        return alike;
     }
 
     private static Set<String> among(Snapshot snapshot, Set<String> names) {

@@ -13,8 +13,8 @@ import java.util.stream.Stream;
 import javax.sql.DataSource;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
-import leasehold.internal.jdbc.Targets;
 import leasehold.internal.jdbc.Sources;
+import leasehold.internal.jdbc.Targets;
 import leasehold.internal.text.Say;
 
 /**
@@ -49,8 +49,8 @@ public record Coverage(List<String> exempt, DataSource database, DataSource repl
             UNION SELECT table_name, referenced_table_name FROM information_schema.key_column_usage
              WHERE table_schema = DATABASE() AND referenced_table_name IS NOT NULL""";
 
-    /** Describes what the chunks have read although an edit would go unnoticed, or null. What they write is theirs. */
-    String findUnprotected(History history, Declared declared, Touched touched) {
+    /** The tables that the chunks have read although an edit would go unnoticed. What they write is theirs. */
+    Set<String> findUnprotected(History history, Declared declared, Touched touched) {
         Set<String> left = undeclared(touched.reads(), declared);
         left.removeAll(touched.writes());
         if (!left.isEmpty()) {
@@ -65,7 +65,7 @@ public record Coverage(List<String> exempt, DataSource database, DataSource repl
         if (!left.isEmpty()) {
             history.transact(null, open -> removeSeeminglyRead(left, open.connection(), touched.writes()));
         }
-        return left.isEmpty() ? null : Say.UNPROTECTED_READ.of(String.join(", ", left));
+        return left;
     }
 
     /**
@@ -117,6 +117,10 @@ public record Coverage(List<String> exempt, DataSource database, DataSource repl
         return Stream.of(sql.toLowerCase(Locale.ROOT).split("[^\\p{L}\\p{N}_$]+")).collect(Collectors.toSet());
     }
 
+    Set<String> watchedWords() {
+        return watches.get().stream().flatMap(query -> wordsOf(query.sql()).stream()).collect(Collectors.toSet());
+    }
+
     Set<String> watchedTables() {
         return watches.get().stream().flatMap(query -> Sources.of(query.sql()).stream()).collect(Collectors.toSet());
     }
@@ -125,7 +129,7 @@ public record Coverage(List<String> exempt, DataSource database, DataSource repl
     Set<String> findWatched(Connection connection) throws SQLException {
         Set<String> tables = new TreeSet<>();
         Dialect.query(connection, TABLES).forEach(row -> tables.add(Touched.bare(row.get(0))));
-        tables.retainAll(watchedTables());
+        tables.retainAll(watchedWords());
         return tables;
     }
 

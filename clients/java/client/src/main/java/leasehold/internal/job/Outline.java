@@ -24,6 +24,11 @@ public final class Outline {
     }
 
     /** The words of its watched queries. */
+    public Set<String> watchedWords() {
+        return declared.coverage().watchedWords();
+    }
+
+    /** The tables that its watched queries read from. */
     public Set<String> watchedTables() {
         return declared.coverage().watchedTables();
     }

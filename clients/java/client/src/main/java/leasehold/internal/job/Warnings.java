@@ -5,6 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import leasehold.LeaseException;
@@ -39,8 +40,7 @@ final class Warnings {
         }
         synchronized (reported) {
             if (reported.putIfAbsent(Message.codeOf(reason), reason) == null) {
-                Link.LOG.warn("{}: {}", held.run(), reason);
-                reporter.tryToReport(held.declared().period().name(), Reporter.Code.UNPROTECTED, reason);
+                report(reason);
             }
         }
     }
@@ -86,7 +86,7 @@ final class Warnings {
         Touched touched = held.record().sumNotes().touched().merge(ofBatch);
         try {
             add(declared.coverage().findUpdatedApart(updatedApart, declared, touched));
-            add(declared.coverage().findUnprotected(held.history(), declared, touched));
+            addUnprotected(declared.coverage().findUnprotected(held.history(), declared, touched));
             add(detours.describe(held.history(), declared.coverage()));
             add(Bounds.findMoved(held.history(), declared, convertible));
             add(Bounds.findAmbiguous(held.history(), declared, hasBoundInUtc));
@@ -94,5 +94,24 @@ final class Warnings {
             isUnchecked = true;
             Link.LOG.warn(Say.TABLES_UNCHECKED.of(held.run(), error.getMessage()));
         }
+    }
+
+    /**
+     * A table whose name is a word of a watched query is reported, but is no doubt: jobs that were written for 0.6.0
+     * may rely on the release of their periods.
+     */
+    private void addUnprotected(Set<String> tables) {
+        Set<String> named = new TreeSet<>(tables);
+        named.removeIf(table -> !held.declared().coverage().watchedWords().contains(table));
+        tables.removeAll(named);
+        if (!named.isEmpty()) {
+            report(Say.WATCHED_IN_NAME_ONLY.of(String.join(", ", named)));
+        }
+        add(tables.isEmpty() ? null : Say.UNPROTECTED_READ.of(String.join(", ", tables)));
+    }
+
+    private void report(String reason) {
+        Link.LOG.warn("{}: {}", held.run(), reason);
+        reporter.tryToReport(held.declared().period().name(), Reporter.Code.UNPROTECTED, reason);
     }
 }
