@@ -212,6 +212,8 @@ static enum cli_exit end_dispute(struct cli *cli, struct verdict *verdict) {
     if (!transfer_record_end_dispute(verdict->db, verdict->reference, is_returned, buf_text(&verdict->who), &error) ||
         !transfer_record_read(verdict->db, verdict->reference, &verdict->record, &error))
         return fail_in_record(cli, &error);
+    if (verdict->receipt != NULL)
+        cli_note(cli, "--receipt is not stored: payment %ld has the id that the bank gave when it was sent", noticed);
     if (!is_returned)
         return decide(cli, verdict);
     if (strcmp(buf_text(&verdict->record.state), "returned") != 0)

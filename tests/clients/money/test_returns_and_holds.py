@@ -89,6 +89,13 @@ def test_notice_with_another_id__pays_nobody_until_an_operator_has_asked_the_ban
     assert ledger(month) == [["back", "back/payment-2", "kept", "kept/payment-2"], ["back", "kept"]]
 
 
+def test_receipt_of_a_disputed_payment__is_not_dropped_silently(month):
+    pay(month, {"kept": 2}, "yes")
+    dispute(month, "kept")
+    assert "--receipt is not stored" in resolve(month, "kept", "--sent", "--receipt", "other").check(YES).err
+    month.await_counts(sent=1)
+
+
 def test_return_of_an_undecided_transfer__is_booked_as_a_payment_and_a_return(month):
     sealed(month, {"ann": 1})
     month.bank.fate = lambda _: "unanswered"
