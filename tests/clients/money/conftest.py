@@ -1,5 +1,6 @@
 """An application with an outbox, a forwarder and a bank, on each server, and a payer in each client."""
 
+import contextlib
 import datetime
 import secrets
 import shlex
@@ -7,8 +8,10 @@ from pathlib import Path
 
 import pytest
 
+import system
 from bank import Bank
-from leasectl import YES, Leasectl
+from harness import Place
+from leasectl import YES, Leasectl, small_topics
 from outboxes import SERVERS
 from payers import KIND, application, payer_of
 from waiting import eventually
@@ -32,6 +35,18 @@ def bank():
 def payer(request, app, bank, place):
     with payer_of(request.param, app.shop, bank, place, Path(place.folder)) as payer:
         yield payer
+
+
+@pytest.fixture
+def own_place(postgres, kafka, build):
+    """A running Leasehold that no other test shares. The folder above its own is the test's."""
+    with (
+        system.temporary_folder(in_memory=True) as folder,
+        contextlib.closing(Place(postgres, kafka, build, Path(folder, "place"))) as place,
+    ):
+        place.ctl("migrate")
+        small_topics(place).coordinator().start()
+        yield place
 
 
 class Month:

@@ -21,8 +21,6 @@ from django_example import SELLERS, add_guard, copy_example
 from example_database import OWNER, OnMariadb, OnPostgresql
 from example_shop import request
 from example_story import Story
-from harness import Place
-from leasectl import small_topics
 from pages import ROOT, snippet
 from processes import Child, run
 from story import Teller
@@ -49,13 +47,10 @@ SELECT count(*) FROM payout JOIN seller ON seller.id = seller_id WHERE amount <>
 
 
 @pytest.fixture
-def shop(postgres, kafka, build, server):
+def shop(own_place, server):
     """A copy of the example on a running Leasehold, not yet set up."""
     with contextlib.ExitStack() as ending:
-        folder = Path(ending.enter_context(system.temporary_folder(in_memory=True)))
-        place = ending.enter_context(contextlib.closing(Place(postgres, kafka, build, folder / "place")))
-        place.ctl("migrate")
-        small_topics(place).coordinator().start()
+        folder = Path(own_place.folder).parent
 
         class Copy(example_django.Example):
             source = copy_example(folder / "django")
@@ -64,7 +59,7 @@ def shop(postgres, kafka, build, server):
             def python(self):
                 return python()  # it has MySQL's driver
 
-        yield Copy(place, ending)
+        yield Copy(own_place, ending)
 
 
 def command(postgres, kafka, build, *words):

@@ -23,8 +23,6 @@ import system
 from example_database import LOGIN, NAME, OWNER, ROWS, OnMariadb, OnPostgresql
 from example_shop import request
 from example_story import Story
-from harness import Place
-from leasectl import small_topics
 from maven import copy, mvn
 from mysql import MYSQL, MysqlDatabase, MysqlServer
 from pages import ROOT, snippet
@@ -103,15 +101,12 @@ class Copy(example_spring.Example):
 
 
 @pytest.fixture
-def shop(postgres, kafka, build, server):
+def shop(own_place, server):
     """A copy of the example on a running Leasehold, not yet set up."""
     with contextlib.ExitStack() as ending:
-        folder = Path(ending.enter_context(system.temporary_folder(in_memory=True)))
-        place = ending.enter_context(contextlib.closing(Place(postgres, kafka, build, folder / "place")))
-        place.ctl("migrate")
-        small_topics(place).coordinator().start()
+        folder = Path(own_place.folder).parent
         source = shutil.copytree(Copy.source, folder / "spring", ignore=shutil.ignore_patterns("target"))
-        yield type("Shop", (Copy,), {"source": source, "new_database": server})(place, ending)
+        yield type("Shop", (Copy,), {"source": source, "new_database": server})(own_place, ending)
 
 
 def replace(path, old, new):
