@@ -329,7 +329,6 @@ abstract class FileKindTest {
             assertEquals(Set.of("orphan orphan\\u00091", "orphan orphan.png", "orphan in text.png", "orphan named",
                     "orphan a/Lost.png", "missing lost.png", "quarantined stray", "column post.body",
                     "skipped orphan\\u00091", "skipped in text.png", "skipped a/Lost.png"), report(deleter));
-            awaitOnlyPurges();
             assertEquals(Set.of("orphan\t1", "a/Lost.png", "in text.png", "used", "wanted", ".quarantine/named",
                     ".quarantine/orphan.png", ".quarantine/stray"), stored());
             Set<String> declared = report(new Deleter(columns.containing("post.body"), Store.of(FOLDER)));
@@ -407,9 +406,11 @@ abstract class FileKindTest {
             awaitOnlyPurges();
         }
 
+        /** It queues the orphans, and waits until the worker has moved them. */
         Set<String> report(Deleter deleter) throws Exception {
             List<Finding> found = new ArrayList<>();
             deleter.report(client, "files", "", Duration.ZERO, found::add, progress -> { });
+            awaitOnlyPurges();
             return found.stream().filter(one -> !one.type().matches("total|folder"))
                     .map(one -> one.toString().split("\t"))
                     .map(cells -> cells[0] + " " + cells[1].replaceFirst(".*\\.(?=post\\.)", ""))
