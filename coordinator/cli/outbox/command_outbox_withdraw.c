@@ -118,14 +118,24 @@ static bool list(struct outbox_action *action, bool has_others, size_t *ret_coun
     return is_ok;
 }
 
+/* A shift skips locked rows, and a worker or the forwarder may lock one for a moment. */
+static bool shift_rest(struct outbox_action *action, const char *how, int64_t *count, int64_t *ret_left,
+                       struct error *error) {
+    for (int tries = 1;; tries++) {
+        if (!shift(action, how, count, error) ||
+            !select_waiting(action, "COUNT(*)", true, &(struct app_reader){keep_number, ret_left}, error))
+            return false;
+        if (*ret_left == 0 || tries == TRIES_MAX)
+            return true;
+        cli_pause_ms(TRY_MS);
+    }
+}
+
 static enum cli_exit decide_rest(struct outbox_action *action, const char *how) {
     struct error error;
     size_t listed = 0;
     int64_t count = 0, left = 0;
-    if (!(action->is_dry
-              ? list(action, false, &listed, &error)
-              : shift(action, how, &count, &error) &&
-                    select_waiting(action, "COUNT(*)", true, &(struct app_reader){keep_number, &left}, &error)))
+    if (!(action->is_dry ? list(action, false, &listed, &error) : shift_rest(action, how, &count, &left, &error)))
         return outbox_action_fail(action, &error);
     if (action->is_dry)
         cli_note(action->cli, "%zu withdrawn rows are left; nothing was changed", listed);

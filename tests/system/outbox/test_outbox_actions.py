@@ -3,6 +3,7 @@
 
 import contextlib
 import secrets
+from concurrent.futures import ThreadPoolExecutor
 
 import psycopg2
 import pymysql
@@ -239,6 +240,20 @@ def test_withdraw__leaves_work_that_a_worker_has_had(place, app, kind, client):
     result = outbox(place, app, "withdraw", kind, *WHO).check(0)
     assert result.json == [{"key": "waiting"}] and "1 more may have begun" in result.err
     assert verdicts(app, kind, ["failing", "waiting"]) == ["too_late", "withdrawn"]
+
+
+@pytest.mark.parametrize("word", ["--requeue", "--discard"])
+def test_withdrawn_row_that_is_locked_for_a_moment__is_waited_for(place, app, kind, word):
+    aside = f"kind = '{kind}' AND due_at > '5000-01-01'"
+    enqueue(app, kind, ["free", "locked"], delay=60)
+    outbox(place, app, "withdraw", kind, *WHO).check(0)
+    session = app.session()
+    session.query(f"SELECT 1 FROM {app.table} WHERE kind = %s AND name = 'locked' FOR UPDATE", kind)
+    with ThreadPoolExecutor() as threads:
+        command = threads.submit(outbox, place, app, "withdraw", kind, word, *WHO)
+        eventually(lambda: app.keys(aside) == ["locked"], 60, every=0.2)
+        session.rollback()
+    assert "2 rows were" in command.result().check(0).err and app.keys(aside) == []
 
 
 def test_rows_of_a_paused_kind__stay_withdrawable(place, app, kind, client):
