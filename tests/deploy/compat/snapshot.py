@@ -11,11 +11,14 @@ FROM information_schema.columns c JOIN information_schema.tables USING (table_sc
                WHERE (a.udt_schema, a.udt_name) = (c.udt_schema, c.udt_name)) composite (fields)
 WHERE table_schema = ANY (%s) AND table_type = %s AND table_name <> 'flyway_schema_history'
   AND (table_name, column_name) NOT IN (('setting', 'schema_version'), ('command', 'meaning'), ('outcome', 'meaning'))
+  AND (table_name, column_name) <> ('command', 'modes')   -- see MODES
   AND (table_schema, table_name) <> ('lease', 'decision')   -- only a cache of the rule tables
 GROUP BY 1
 """
 # This rule now lets the command decide, so that a crashed run can be retried.
 COMPARED = {"lease.transition": "(mode, condition, command) <> ('run', 'free', 'retry')"}
+# A command may gain a mode, but may not lose one. Schema 21 lacks the column.
+MODES = {"lease.command c, jsonb_array_elements_text(to_jsonb(c) -> 'modes') mode": "command, mode"}
 
 
 class Snapshot:
@@ -23,7 +26,7 @@ class Snapshot:
 
     def __init__(self, database, *schemas):
         self.database = database
-        self.tables = dict(database.query(COLUMNS, (list(schemas), "BASE TABLE")))
+        self.tables = dict(database.query(COLUMNS, (list(schemas), "BASE TABLE"))) | MODES
         self.views = dict(database.query(COLUMNS, (list(schemas), "VIEW")))
         self.rows = {table: self._read(table) for table in self.tables}
 
