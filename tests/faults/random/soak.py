@@ -158,7 +158,9 @@ class Soak(Storm):
             self.events.send("contract", "edit", f"album/{row}", {"editor": "ann", "new": {"rate": number}})
             return
         try:
-            self.place.database.query("UPDATE public.album SET rate = %s WHERE id = %s", (number, row))
+            # Few rows are covered at a time, so in a short run single edits could all miss them.
+            for row in [row] if self.refused_edits else range(CONTRACTS):
+                self.place.database.query("UPDATE public.album SET rate = %s WHERE id = %s", (number, row))
         except psycopg2.Error as error:
             if error.pgcode != "LE010":
                 raise
