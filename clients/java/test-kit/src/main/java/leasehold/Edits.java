@@ -88,7 +88,8 @@ final class Edits {
         boolean isFollowed = followed.stream().anyMatch(input -> input.table().equals(table));
         boolean isRead = isNamedByChunks && Outline.isUsers(bare) && !job.exempt().contains(bare)
                 && !job.output().contains(bare) && written.stream().noneMatch(column -> column.startsWith(table + "."));
-        boolean isGuarded = protection.named().contains(table) && (isFollowed || !protection.children().contains(table));
+        boolean isGuarded = protection.named().contains(table)
+                && (isFollowed || !protection.children().contains(table));
         if (protection.alike().contains(table) && (isRead || isFollowed)) {
             doubts.add(Say.WATCHED_IN_NAME_ONLY.of(table));
         } else if (isRead && !isGuarded) {
