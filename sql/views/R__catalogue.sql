@@ -132,6 +132,7 @@ CREATE OR REPLACE VIEW lease.finding_types (code, choices, forbids) AS VALUES
   ('no_calendar', '{follow,retire}'::text[], NULL::text[]),
   ('not_from_outbox', NULL::text[], NULL::text[]),
   ('record_outdated', NULL::text[], NULL::text[]),
+  ('amount_negative', NULL::text[], NULL::text[]),
   ('payee_changed', NULL::text[], NULL::text[]),
   ('receipt_unusable', NULL::text[], NULL::text[]),
   ('no_outbox', NULL::text[], NULL::text[]),

@@ -87,7 +87,11 @@ COMMENT ON VIEW lease.transfer_counts IS 'How the transfers of each released per
 
 CREATE OR REPLACE VIEW lease.dead_transfers AS
   SELECT l.kind, l.lease, (l.health).code, l.ended_at AS since,
-         (SELECT p.payment - 1 FROM lease.transfer_payment p WHERE p.lease = l.lease AND p.kind = l.kind AND p.is_disputed) AS disputed_payment
+         (SELECT p.payment - 1 FROM lease.transfer_payment p WHERE p.lease = l.lease AND p.kind = l.kind AND p.is_disputed) AS disputed_payment,
+         -- The payload may be from before a redo, so only the worker's reason is certain.
+         CASE WHEN l.payload ->> 'amount' LIKE '-%'
+              THEN (SELECT lease.finding_in(e.error) = 'amount_negative' FROM lease.errors e
+                     WHERE e.lease = l.lease AND e.kind = l.kind ORDER BY e.number DESC LIMIT 1) END IS TRUE AS is_negative
     FROM lease.lease l
    WHERE l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NOT NULL;
 COMMENT ON VIEW lease.dead_transfers IS 'The transfers that wait for an operator: refused, returned, undecided, or sent with an amount that differs.';

@@ -60,7 +60,16 @@ def test_sealed_list__has_totals_for_each_currency_and_is_checked(payroll):
         payroll.client.sealed_list("pay", JUNE)
 
 
+def test_sealed_list__adds_up_to_what_the_bank_pays(payroll):
+    payroll.seal("ann 5; ann -7; bo 20; di 1", "SUM(amount)", currency="currency")
+    listed = payroll.client.sealed_list("pay", JUNE)
+    payroll.release()
+    payroll.send()
+    assert (listed.payees, listed.totals, sum(one.amount for one in payroll.bank)) == (2, {"KRW": 21}, 21)
+    assert [one[1:] for one in listed.negatives] == [("ann", -2, "KRW")] and b"ann" not in listed.to_csv()
+
+
 @pytest.mark.parametrize(("payee", "cell"), [row[1:] for row in rows("seals", 3)])
 def test_file__keeps_a_payee_as_text(payee, cell):
-    text = leasehold.SealedList(JUNE, "", (leasehold.Payment("r", payee, Decimal("-1.50"), None),)).to_csv().decode()
-    assert text == f"\ufeffreference,payee,amount,currency\r\nr,{cell},-1.50,\r\n"
+    text = leasehold.SealedList(JUNE, "", (leasehold.Payment("r", payee, Decimal("1.50"), None),)).to_csv().decode()
+    assert text == f"\ufeffreference,payee,amount,currency\r\nr,{cell},1.50,\r\n"

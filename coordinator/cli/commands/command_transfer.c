@@ -94,7 +94,9 @@ static bool is_unknown(struct cli *cli, const char *kind, const char *lease) {
     db_param_text(&params, kind);
     db_param_text(&params, lease);
     bool has_none = cli_connect(cli, 0, CLI_QUERY_MS, &db, &error) &&
-                    db_query_text(db, "SELECT 1 FROM lease.releases WHERE lease = $2::text AND $1::text IN ('', kind)",
+                    db_query_text(db,
+                                  "SELECT 1 FROM lease.releases WHERE lease = $2::text AND $1::text IN ('', kind) "
+                                  "UNION ALL SELECT 1 FROM lease.transfers WHERE lease = $2 AND $1 IN ('', kind)",
                                   &params, &found, &error) &&
                     db_rows(found) == 0;
     db_result_free(found);
@@ -132,8 +134,10 @@ const struct cli_command command_transfer_count = {
     .usage = "KIND/JOB[/PERIOD] [--limit N]",
     .summary = "count the transfers of a release's periods, by state",
     .help = "JOB is the release. A payee whose amount is 0 is not counted.\n"
+            "The total is that of all payees, so a negative amount lowers it, although no money moves for that payee.\n"
             "\n"
             "  waiting     in the outbox, or in progress\n"
+            "  sent        the bank has it, or an operator has recorded it with --paid-elsewhere\n"
             "  held        the application holds it back; it goes by itself once the hold is cleared\n"
             "  refused     nothing was paid\n"
             "  returned    the bank had accepted it, and has returned the money\n"
@@ -152,15 +156,17 @@ const struct cli_command command_transfer_count = {
 
 const struct cli_command command_transfer_ls = {
     .name = "transfer ls",
-    .usage = "KIND/JOB/PERIOD [--state STATE] [--app-database URL] [--limit N]",
-    .summary = "list the transfers of a released period",
+    .usage = "KIND/JOB/PERIOD|TRANSFER [--state STATE] [--app-database URL] [--limit N]",
+    .summary = "list the transfers of a released period, or one transfer",
     .help =
         "JOB is the release. Transfers that need an operator come first. Those that are still in the outbox are\n"
         "not listed; 'leasectl transfer count' includes them, and explains the states.\n"
         "With --app-database, it also shows the amount that is due, the receipt, and the bank's last error.\n"
         "Pay one by hand only after 'leasectl transfer resolve --paid-elsewhere', or the payee may be paid twice.\n",
     .examples = "$ leasectl transfer ls settlement/send-royalties/2026-06 --state unpaid\n"
-                "  shows who is not paid yet, except those whose transfers an operator has dropped\n",
+                "  shows who is not paid yet, except those whose transfers an operator has dropped\n"
+                "$ leasectl transfer ls transfers/settlement/royalties/2026-06/17 --app-database URL\n"
+                "  shows why the bank has refused this transfer\n",
     .options =
         (const struct argument_option[]){{"state", 's', "STATE", "only this state; unpaid is any but sent and dropped"},
                                          {"limit", 'n', "N", "maximum number of rows (100)"},

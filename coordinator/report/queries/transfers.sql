@@ -1,10 +1,15 @@
--- $1 kind or NULL, $2 the lease of a released period, $3 a state, 'unpaid' or NULL, $4 limit. Those that need an operator come first.
--- leasectl fills the last three columns from the application's database.
-SELECT t.kind || '/' || t.lease, substr(t.lease, length(r.prefix) + 1), t.state,
+-- $1 kind or NULL, $2 the lease of a released period or of one transfer, $3 a state, 'unpaid' or NULL, $4 limit.
+-- Those that need an operator come first. leasectl fills the last three columns from the application's database.
+SELECT t.kind || '/' || t.lease, t.payee, t.state,
        to_char(t.since AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'), NULL, NULL, NULL
-  FROM lease.releases AS r JOIN lease.transfers AS t ON t.kind = r.sends AND t.lease >= r.prefix AND t.lease < r.prefix_end
+  FROM (SELECT x.*, substr(x.lease, length(r.prefix) + 1) AS payee
+          FROM lease.releases AS r JOIN lease.transfers AS x ON x.kind = r.sends AND x.lease >= r.prefix AND x.lease < r.prefix_end
+         WHERE ($1::text IS NULL OR r.kind = $1) AND r.lease = $2::text
+        UNION ALL
+        SELECT x.*, substring(x.lease FROM '^[^/]*/[^/]*/[^/]*/(.*)$') FROM lease.transfers AS x
+         WHERE ($1::text IS NULL OR x.kind = $1) AND x.lease = $2::text) AS t
   JOIN lease.transfer_states AS s ON s.state = t.state
- WHERE ($1::text IS NULL OR r.kind = $1) AND r.lease = $2::text AND (t.is_owed OR s.is_listed)
+ WHERE (t.is_owed OR s.is_listed)
    AND ($3::text IS NULL OR t.state = $3 OR $3 = 'unpaid' AND t.state NOT IN ('sent', 'dropped'))
  ORDER BY s.place, t.lease
  LIMIT $4::bigint

@@ -27,7 +27,9 @@ def sealed_list(period: str) -> leasehold.SealedList:
 @require_GET
 def payouts(request: HttpRequest, period: str) -> HttpResponse:
     sealed = sealed_list(period)
-    return JsonResponse({"seal": sealed.seal, "payees": sealed.payees, "totals": sealed.totals})
+    summary = {"seal": sealed.seal, "payees": sealed.payees, "totals": sealed.totals}
+    lists = {"largest": sealed.largest(10), "negatives": sealed.negatives}
+    return JsonResponse(summary | {name: [one._asdict() for one in listed] for name, listed in lists.items()})
 
 
 @require_POST

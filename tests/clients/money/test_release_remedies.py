@@ -1,6 +1,8 @@
 # ctest: LABEL clients TIMEOUT 1800 TAKES 470
 """What goes wrong around a release: refusals, redos and outages. The operator does what `stuck` says."""
 
+import shlex
+
 import pytest
 
 from bank import ACCOUNT
@@ -117,6 +119,23 @@ def test_close_before_paying__lets_one_operator_pay_and_stops_the_release(month)
     eventually(lambda: month.ctl("jobs", f"{KIND}/{month.release_job}", "-o", "json").code == 0)
     assert [close(month.release_job).code for _ in range(2)] == [0, 1]
     assert (month.release(seal), enqueued(month)) == ("stopped", [])
+
+
+def test_negative_payouts__have_their_own_advice_and_hide_no_closed_account(month):
+    sealed(month, {"a-negative": -4, "z's closed": 3, "paid": 5})
+    month.bank.fate = lambda reference: "refused" if "closed" in reference else "ok"
+    assert month.release() == "finished"
+    month.payer.work(month.kind, "yes")
+    month.await_counts(sent=1, refused=2)
+    closed, negative = month.problems("transfer_refused")
+    assert (closed["code"], negative["code"]) == ("transfer_refused", "amount_negative")
+    command = shlex.split(closed["cause"].partition(", run leasectl ")[2])
+    (listed,) = month.ctl(*(month.app.url if one == "URL" else one for one in command), "-o", "json").json
+    assert (listed["id"], listed["amount"], ACCOUNT in listed["detail"]) == (closed["subject"], "3", True)
+    assert len(negative["choices"]) == 1
+    month.follow(negative, "--paid-elsewhere")
+    month.await_counts(sent=2, refused=1)
+    assert month.received() == {"paid": [5]}
 
 
 def test_refused_transfers__are_not_sent_by_a_later_release(month):

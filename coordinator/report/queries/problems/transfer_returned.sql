@@ -1,5 +1,5 @@
 SELECT kind || '/' || lease AS subject, since,
-       'the bank has returned the money; ''leasectl transfer ls'' with --app-database gives the reason' AS cause,
+       format('the bank has returned the money; for the reason, run leasectl transfer ls %s --app-database URL', item) AS cause,
        'leasectl show ' || item AS command,
        lease.choice('once the bank shows the return and the account is corrected, to send it under a new reference', format('leasectl retry %s --actor NAME --reason TEXT', item))
        || lease.choice('before you pay the payee by other means, or add the amount to a later period',

@@ -1,7 +1,7 @@
 SELECT kind || '/' || lease AS subject, since,
        CASE WHEN disputed_payment IS NULL THEN 'the bank may or may not have made it, so it is not sent again by itself'
-            ELSE 'a notice says that the bank has returned it, but has another id than the payment; '
-                 '''leasectl transfer ls'' with --app-database gives both ids' END AS cause,
+            ELSE format('a notice says that the bank has returned it, but has another id than the payment; '
+                        'for both ids, run leasectl transfer ls %s --app-database URL', item) END AS cause,
        'leasectl show ' || item AS command,
        CASE WHEN disputed_payment IS NULL
             THEN lease.choice('if the bank shows that it has made the transfer; add its id there as --receipt', format(resolve, item, '--sent'))

@@ -43,6 +43,9 @@ class SealedList:
     seal: str
     """Store it with the approval."""
     payments: tuple[Payment, ...]
+    """What a release sends. The totals, the payees and the file are those of these payments."""
+    negatives: tuple[Payment, ...] = ()
+    """The negative amounts, which are never sent. Their payees owe you money."""
 
     @property
     def payees(self) -> int:
@@ -101,7 +104,8 @@ def read_list(database: Source, job: str, period: str) -> SealedList | None:
             raise Unsendable(say.UNSENDABLE(run, fault))
         currency = names.currency_of(key, plan)
         payments += [Payment(f"{run}/{key}", names.payee_of(key, currency), Decimal(amount), currency)]
-    return SealedList(period, plan["seal"], tuple(one for one in payments if one.amount))
+    negatives = tuple(one for one in payments if one.amount < 0)
+    return SealedList(period, plan["seal"], tuple(one for one in payments if one.amount > 0), negatives)
 
 
 def _as_text(cell: str) -> str:

@@ -210,9 +210,11 @@ class Sending:
             return None if row else {"nothing_due": True}
         if state is State.WAITING and row:
             put_off(self._item, min(2 ** min(row.failures - 1, 30), DELAY_MAX_S), self._failure)
-        (log.info if state is State.HELD else log.warning)("%s has ended: %s", self._item, _REASONS[state])
+        is_negative = state is State.REFUSED and row and Decimal(row.amount) < 0
+        reason = say.AMOUNT_NEGATIVE() if is_negative else _REASONS[state]
+        (log.info if state is State.HELD else log.warning)("%s has ended: %s", self._item, reason)
         code, payment = None if state is State.FAILED else state.value, row and row.payment > 1 and row.payment
-        self._item._give_up("fail", fields(reason=_REASONS[state], retry=False, code=code, payment=payment or None))
+        self._item._give_up("fail", fields(reason=reason, retry=False, code=code, payment=payment or None))
         return None
 
     def _transfer(self, step: Step) -> Transfer:

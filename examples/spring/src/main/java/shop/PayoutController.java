@@ -1,6 +1,7 @@
 package shop;
 
 import java.math.BigDecimal;
+import java.util.List;
 import java.util.Map;
 import leasehold.Leasehold;
 import leasehold.SealedList;
@@ -23,7 +24,8 @@ class PayoutController {
         this.approvals = approvals;
     }
 
-    record Summary(String seal, long payees, Map<String, BigDecimal> totals) {}
+    record Summary(String seal, long payees, Map<String, BigDecimal> totals,
+            List<SealedList.Payment> largest, List<SealedList.Payment> negatives) {}
 
     record Decision(String seal, String approver) {}
 
@@ -31,7 +33,7 @@ class PayoutController {
     Summary show(@PathVariable String period) {
         SealedList list = leasehold.job("royalties", period).sealedList()
                 .orElseThrow(() -> new ResponseStatusException(HttpStatus.NOT_FOUND, "the month has not finished"));
-        return new Summary(list.seal(), list.payees(), list.totals());
+        return new Summary(list.seal(), list.payees(), list.totals(), list.largest(10), list.negatives());
     }
 
     @PostMapping("/payouts/{period}/approval")

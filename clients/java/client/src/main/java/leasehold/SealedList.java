@@ -16,8 +16,10 @@ import leasehold.annotation.Nullable;
  * The payments of a finished period, which have been compared with its seal. Those of 0 are left out.
  *
  * @param seal store it with the approval
+ * @param payments what a release sends. The totals, the payees and the file are those of these payments
+ * @param negatives the negative amounts, which are never sent. Their payees owe you money
  */
-public record SealedList(String period, String seal, List<Payment> payments) {
+public record SealedList(String period, String seal, List<Payment> payments, List<Payment> negatives) {
     /** What a spreadsheet leaves alone: a short number, or a text that begins with a letter and is no date or truth. */
     private static final Pattern PLAIN = Pattern.compile("(?isU)|[1-9][0-9]{0,10}|(?!(true|false"
             + "|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\\W*\\d.*)$)\\p{L}.*");

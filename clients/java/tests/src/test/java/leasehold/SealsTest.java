@@ -58,9 +58,9 @@ class SealsTest {
     @TestFactory
     Stream<DynamicTest> cells() {
         return each("seals", 3, row -> {
-            var payment = new SealedList.Payment("r", row.get(1), new BigDecimal("-1.50"), null);
-            assertEquals("\uFEFFreference,payee,amount,currency\r\nr," + row.get(2) + ",-1.50,\r\n",
-                    new String(new SealedList("", "", List.of(payment)).toCsv(), StandardCharsets.UTF_8));
+            var payment = new SealedList.Payment("r", row.get(1), new BigDecimal("1.50"), null);
+            assertEquals("\uFEFFreference,payee,amount,currency\r\nr," + row.get(2) + ",1.50,\r\n",
+                    new String(new SealedList("", "", List.of(payment), List.of()).toCsv(), StandardCharsets.UTF_8));
         });
     }
 
@@ -82,6 +82,21 @@ class SealsTest {
             assertEquals(list.totals(), payroll.client.job("send", Payroll.JUNE).result().orElseThrow().totals());
             payroll.query("UPDATE payout SET currency = 'EUR' WHERE payee = 'bo'");
             assertThrows(UnsendableException.class, () -> payroll.job().sealedList());
+        }
+    }
+
+    @Test
+    void aSealedListAddsUpToWhatTheBankPays() {
+        try (var payroll = new Payroll()) {
+            payroll.seal("ann 5; ann -7; bo 20; di 1", "SUM(amount)", PER_CURRENCY);
+            SealedList list = payroll.job().sealedList().orElseThrow();
+            payroll.release();
+            payroll.send();
+            BigDecimal paid = payroll.bank.stream().map(Transfer::amount).reduce(BigDecimal.ZERO, BigDecimal::add);
+            assertEquals(List.of(2L, "{KRW=21.00}", "21.00"),
+                    List.of(list.payees(), list.totals().toString(), paid.toString()));
+            assertEquals(List.of("ann -2.00"),
+                    list.negatives().stream().map(one -> one.payee() + " " + one.amount()).toList());
         }
     }
 

@@ -40,11 +40,13 @@ public final class SealedLists {
             }
         });
         rows.forEach(row -> Release.refuseIf(run, SealFaults.describe(row.get(0), 1, row.get(1))));
-        return new SealedList(period, plan.seal(), rows.stream().filter(row -> !Names.isZero(row.get(1)))
+        List<SealedList.Payment> all = rows.stream()
                 .sorted(Comparator.comparing(row -> row.get(0))).map(row -> {
                     String currency = Names.currencyOf(row.get(0), plan);
                     return new SealedList.Payment(run + "/" + row.get(0), Names.payeeOf(row.get(0), currency),
                             new BigDecimal(row.get(1)), currency);
-                }).toList());
+                }).toList();
+        return new SealedList(period, plan.seal(), all.stream().filter(one -> one.amount().signum() > 0).toList(),
+                all.stream().filter(one -> one.amount().signum() < 0).toList());
     }
 }

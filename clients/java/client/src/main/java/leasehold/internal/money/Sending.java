@@ -97,7 +97,9 @@ public final class Sending {
                 }
             }
             TransferRow row = Objects.requireNonNullElse(step.row(), TransferRow.NONE);
-            return new End(step.end(), REASONS.getOrDefault(step.end(), failure),
+            boolean isNegative = step.end() == TransferState.REFUSED && new BigDecimal(row.amount()).signum() < 0;
+            return new End(step.end(),
+                    isNegative ? Say.AMOUNT_NEGATIVE.of() : REASONS.getOrDefault(step.end(), failure),
                     doubled(1, row.failures() - 1, DELAY_MAX_S), row.payment(), step.row() != null);
         } catch (OtherPayee refusal) {
             return new End(TransferState.FAILED, refusal.getMessage(), 0, 1, true);

@@ -57,6 +57,7 @@ public interface Say {
     Message NOT_FROM_OUTBOX = new Message("not_from_outbox", "not deleted: the outbox in the worker's database has not sent this key. It was withdrawn, or it comes from a copy of the database, from another application or from before a restore");
     Message TRANSFER_NOT_FROM_OUTBOX = new Message("not_from_outbox", "not sent: the outbox in the worker's database has not sent this transfer. It was withdrawn, or it comes from a copy of the database, from another application or from before a restore");
     Message RECORD_OUTDATED = new Message("record_outdated", "{0} needs the newer columns of leasehold_transfer: run 'leasectl apply' as the table's owner");
+    Message AMOUNT_NEGATIVE = new Message("amount_negative", "its amount is negative, so nothing was sent");
     Message PAYEE_CHANGED = new Message("payee_changed", "not sent: {0} was sealed or first sent with the payee {1}, and the Sender expects {2}");
     Message NO_OUTBOX = new Message("no_outbox", "this database has no outbox, or one of an earlier release: run 'leasectl apply' or 'leasectl outbox install', or the migration that installs it");
     Message OUTBOX_TOO_OLD = new Message("no_outbox", "a quarantine needs version 3 of the outbox: run 'leasectl apply' or 'leasectl outbox install'");
@@ -125,7 +126,6 @@ public interface Say {
     Message REDONE_IN_RELEASE = new Message(null, "{0} was started over during its release");
     Message CURRENCY_UNUSABLE = new Message(null, "has the unusable currency {0} for the payee '{1}': a currency has 1 to 12 letters or digits");
     Message CURRENCIES_MANY = new Message(null, "has more than {0} currencies: check the seal's currency column");
-    Message AMOUNT_NEGATIVE = new Message(null, "its amount is negative");
     Message OTHER_AMOUNT_DUE = new Message(null, "{0} was sent, and {1} is due");
     Message TRANSFER_DISPUTED = new Message(null, "a notice says that the bank has returned it, but has another id than the payment");
     Message TRANSFER_HELD = new Message(null, "not sent yet, because the application holds it; its record has the reason");
