@@ -119,9 +119,11 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                      ELSE '{follow,paid_elsewhere,abandon}' END::text[], r.other_causes || r.cause, c.after IS NOT NULL) m (remedy)
    WHERE r.code <> 'waiting'
       OR coalesce(r.late_at <= statement_timestamp(), o.is_late, r.since < statement_timestamp() - interval '12 hours')
-         -- A follower is not late while its earlier job works on the period, or before its own timer can have fired again.
+         -- A follower is not late while its earlier job works on the period or is listed for a failed attempt at it,
+         -- or before its own timer can have fired again.
          AND (r.late_at IS NOT NULL OR NOT coalesce((
                SELECT e.state = 'held' OR e.state = 'finished' AND e.ended_at > statement_timestamp() - interval '1 hour'
+                      OR e.state = 'free' AND (e.health).failures > 0
                  FROM lease.lease e WHERE e.lease = c.after || substr(r.lease, length(r.job) + 1) AND e.kind = r.kind), false))),
   late AS (
   SELECT 'owed', o.kind, o.lease, o.job, o.due_at, NULL, CASE s.step WHEN 'wait' THEN o.waits_for END,

@@ -99,6 +99,14 @@ def test_follower__is_not_late_until_an_hour_after_its_earlier_job_has_finished(
     assert is_listed()
 
 
+def test_failure_of_the_earlier_job__is_not_listed_again_for_its_follower(lane):
+    earlier = OLD.replace("pay", "compute")
+    lane.decide(report(code="waiting", why="the job has not finished this period", calendar={"after": "compute"}))
+    lane.decide(lane.grant_of(start(earlier, job="compute", afresh=True)).says("fail", why="a bug"))
+    found = lane.query("SELECT lease, problem FROM lease.run_problems WHERE lease IN (%s, %s)", (earlier, OLD))
+    assert found == [(earlier, "failed")]
+
+
 def test_release_that_failed_before__awaits_its_approval(lane):
     lane.decide(lane.grant_of(period(OLD)).says("fail", why="it adds up two currencies", code="unsendable"))
     lane.decide(report(**APPROVAL), at=60)
