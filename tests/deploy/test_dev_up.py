@@ -25,14 +25,15 @@ def up(build, tmp_path):
     exported = {}  # as in a shell that has loaded the settings of the last run
 
     @contextlib.contextmanager
-    def up(shop, *words):
+    def up(shop, *words, needs_script=False):
         (file := tmp_path / "env").unlink(missing_ok=True)
+        (tmp_path / "up.log").unlink(missing_ok=True)
         command = [sys.executable, ROOT / "tools/local/system.py", "--build", own, "up", "--env", file, *words]
         child = Child(
             "up", command, tmp_path / "up.log", exported | {"LEASE_APP_DATABASE": shop.owner.url}, death_signal="TERM"
         ).start()
         try:
-            if shop.is_mysql and not exported:
+            if needs_script or (shop.is_mysql and not exported):
                 eventually(lambda: child.must_run() or "waiting until" in child.log_tail(), 300, every=0.2)
                 shop.run_as_administrator(shop.script.read_text())
             eventually(lambda: child.must_run() or file.exists(), 300, every=0.2)
@@ -74,3 +75,15 @@ def test_restart__needs_no_command(request, up, tmp_path, server):
         with up(shop) as ctl:
             fences.append(run_over_contracts(ctl, "july"))
         assert fences == sorted(set(fences)) and fences[0] == 1
+
+
+def test_restart_with_a_new_guard__asks_for_the_script_and_not_for_an_adoption(request, up, tmp_path):
+    with application_on("mariadb", request, tmp_path) as shop:
+        with up(shop, "--app", shop.file):
+            shop.admin.query(
+                "INSERT INTO leasehold_job (run, part, state, fence, commits) VALUES ('may', '', 'finished', 900, 1)"
+            )
+        shop.edit("[files", "[guard statement]\n\n[files")
+        with up(shop, "--app", shop.file, needs_script=True) as ctl:
+            assert run_over_contracts(ctl, "june") > 900
+            assert "adopt" not in (tmp_path / "up.log").read_text().replace(str(tmp_path), "")

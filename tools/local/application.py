@@ -7,6 +7,7 @@ import functools
 import json
 import os
 import pathlib
+import re
 import subprocess
 import time
 from collections.abc import Callable, Iterator
@@ -61,7 +62,10 @@ def apply(
     if administrator:
         administrator(next(pathlib.Path(scripts).glob("*-database.sql")))
     else:
-        print(f"{done.stdout}{done.stderr}waiting until that is done; Ctrl-C stops", flush=True)
+        said = done.stdout + done.stderr
+        if place.postgres.is_throwaway:  # set_up adopts the database afterwards, so the person need not
+            said = re.sub(r"(?m)^(leasectl: )?fences .*\n", "", said)
+        print(f"{said}waiting until that is done; Ctrl-C stops", flush=True)
         while any(step["state"] in ("missing", "outdated") for step in plan()):
             time.sleep(PAUSE_S)
     ctl(*words, allowed=(0, DIFFERS))
