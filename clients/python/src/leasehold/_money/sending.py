@@ -200,7 +200,8 @@ class Sending:
         self._failure = (
             say.RECEIPT_UNUSABLE(step.then.value, error.args[0])
             if isinstance(error, _UnusableReceipt)
-            else f"{step.then.value} raised {name} at {place.filename}:{place.lineno}; its record has the message"
+            else f"{step.then.value} raised {name} at {place.filename}:{place.lineno}; "
+            "until the next attempt, its record has the message"
         )
         detail = self._failure if isinstance(error, _UnusableReceipt) else _detail_of(error)
         return decision.after(step, self._facts, answer, detail)

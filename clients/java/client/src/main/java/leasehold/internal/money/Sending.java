@@ -261,7 +261,7 @@ public final class Sending {
     private Step fail(Answer answer, Exception error) {
         String place = error.getStackTrace().length == 0 ? "" : " at " + error.getStackTrace()[0];
         failure = step.call().name().toLowerCase(Locale.ROOT) + " raised " + error.getClass().getSimpleName() + place
-                + "; its record has the message";
+                + "; until the next attempt, its record has the message";
         Step next = decision.after(step, answer, detailOf(error));
         if (error instanceof InterruptedException) { // whose flag would keep a pool from lending a connection
             history.transact(item, open -> write(open.connection(), next.row()));
