@@ -92,8 +92,8 @@ def test_redo_that_kept_rows_block__is_taken_back_and_the_rest_is_sent(month):
     seal, problem = half_sent_and_started_over(month, keep="royalty")
     month.follow(problem, "--accept-change")
     assert (month.compute(keep="royalty"), month.release(seal)) == ("finished", "finished")
+    month.await_counts(sent=2, waiting=1)  # first, because a forwarder passes on no row of a paused kind
     month.ctl("pause", month.kind, *WHO).check(0)
-    month.await_counts(sent=2, waiting=1)
     (paused,) = month.problems("paused")
     assert "file" not in str(paused["choices"])
     month.follow(paused, "resume")
