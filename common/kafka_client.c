@@ -4,6 +4,7 @@
 
 #include "common/buf.h"
 #include "common/clock.h"
+#include "common/kafka_password.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -249,6 +250,7 @@ bool kafka_client_metadata(struct kafka_client *client, const char *topic, int t
     if (!handle || code) {
         kafka_error_set(error, code, topic, NULL);
         kafka_client_explain(client, error);
+        kafka_password_follow(client);
         return false;
     }
     client->refused_at_us = 0;

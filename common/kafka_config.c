@@ -4,6 +4,7 @@
 
 #include "common/buf.h"
 #include "common/clock.h"
+#include "common/kafka_password.h"
 #include "common/kafka_token.h"
 #include "common/process.h"
 #include "common/secret_file.h"
@@ -13,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <syslog.h>
 #include <time.h>
 
 enum { CLIENT_END_MS = 3000 };
@@ -261,23 +263,11 @@ static void client_on_log(const rd_kafka_t *handle, int level, const char *facil
     struct kafka_client *client = rd_kafka_opaque(handle);
     if (!client)
         return;
+    kafka_password_watch_log(client, facility, text);
     pthread_rwlock_rdlock(&client->telling);
-    if (client->log)
+    if (client->log && level <= client->log_level)
         client->log(client->log_context, level, facility, text);
     pthread_rwlock_unlock(&client->telling);
-}
-
-/* For the next connection to a broker. */
-static bool client_reread_password(struct kafka_client *client, struct error *error) {
-    char *changed = NULL;
-    if (!secret_file_reread(client->sasl_password_given, &changed, error))
-        return false;
-    changed = changed != NULL ? changed : memory_copy_text(client->sasl_password_given);
-    bool is_new = strcmp(changed, client->sasl_password) != 0;
-    secret_file_free(client->sasl_password);
-    client->sasl_password = changed;
-    rd_kafka_error_t *failure = is_new ? rd_kafka_sasl_set_credentials(client->handle, client->sasl_username, changed) : NULL;
-    return failure == NULL || kafka_error_take(error, failure, "cannot change the password");
 }
 
 static void client_note_refusal(struct kafka_client *client, int code, const char *reason) {
@@ -288,7 +278,7 @@ static void client_note_refusal(struct kafka_client *client, int code, const cha
     if (!is_login && !is_tls)
         return;
     struct error unread;
-    if (is_login && client->sasl_password != NULL && !client_reread_password(client, &unread))
+    if (is_login && client->sasl_password != NULL && !kafka_password_reread(client, &unread))
         error_prefix(&client->event, "the password cannot be read again (%s)", unread.message);
     error_set(&client->refusal, ERROR_RETRY, is_login ? "kafka_not_authenticated" : "kafka_tls", "%s", client->event.message);
     client->refused_at_us = clock_monotonic_us();
@@ -344,14 +334,14 @@ static bool conf_knows_queue_backoff(rd_kafka_conf_t *conf) {
     return rd_kafka_conf_set(conf, "fetch.queue.backoff.ms", "1", ignored, sizeof ignored) == RD_KAFKA_CONF_OK;
 }
 
-static void client_prepare_nudge(struct kafka_client *client, enum kafka_role role, rd_kafka_conf_t *conf,
-                                 const struct kafka_settings *settings) {
-    client->can_nudge = (role & READS) && !conf_knows_queue_backoff(conf);
-    const char *username = kafka_settings_value(settings, "sasl.username");
-    const char *password = kafka_settings_value(settings, "sasl.password");
-    client->sasl_username = memory_copy_text(username ? username : "");
-    client->sasl_password = memory_copy_text(password ? password : "");
-    client->sasl_password_given = memory_copy_text(client->sasl_password);
+/* A refused login is an error in the log, which kafka_password must see however little the operator wants to. */
+static bool client_prepare_log(struct kafka_client *client, rd_kafka_conf_t *conf, struct error *error) {
+    char level[16] = "";
+    size_t size = sizeof level;
+    rd_kafka_conf_get(conf, "log_level", level, &size);
+    long wanted = strtol(level, NULL, 10);
+    client->log_level = wanted < LOG_ERR ? (int)wanted : LOG_DEBUG;
+    return wanted >= LOG_ERR || conf_set(conf, "log_level", "3", error);
 }
 
 bool kafka_client_init(struct kafka_client *client, enum kafka_role role, const struct kafka_settings *settings,
@@ -365,14 +355,16 @@ bool kafka_client_init(struct kafka_client *client, enum kafka_role role, const 
     if (!conf_set_all(conf, common_defaults, error) || !conf_set_all(conf, defaults, error) ||
         !conf_set_passed(conf, role, settings, error) || !conf_set_all(conf, common_fixed, error) ||
         !conf_set_all(conf, fixed, error) || !conf_set(conf, "bootstrap.servers", settings->brokers, error) ||
-        !conf_set(conf, "client.id", client_id, error) || !kafka_token_prepare(client, conf, settings, error)) {
+        !conf_set(conf, "client.id", client_id, error) || !client_prepare_log(client, conf, error) ||
+        !kafka_password_prepare(client, conf, settings, error) || !kafka_token_prepare(client, conf, settings, error)) {
         rd_kafka_conf_destroy(conf);
+        kafka_client_abandon(client);
         return false;
     }
     for (const struct kafka_default *row = fixed; row && row->key; row++)
         if (strcmp(row->key, "group.id") == 0)
             client->group = memory_copy_text(row->value);
-    client_prepare_nudge(client, role, conf, settings);
+    client->can_nudge = (role & READS) && !conf_knows_queue_backoff(conf);
     rd_kafka_conf_set_opaque(conf, client);
     rd_kafka_conf_set_log_cb(conf, client_on_log);
     rd_kafka_conf_set_error_cb(conf, client_on_error);
@@ -436,6 +428,8 @@ void kafka_client_end(struct kafka_client *client) {
     pthread_t thread;
     if (client->handle && rd_kafka_type(client->handle) == RD_KAFKA_PRODUCER)
         client_purge(client, deadline_us);
+    if (client->handle) /* for the clients that this process makes later */
+        kafka_password_follow(client);
     kafka_client_abandon(client);
     if (!client->handle)
         free(client);

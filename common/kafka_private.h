@@ -32,6 +32,7 @@ struct kafka_client {
     pthread_rwlock_t telling; /* read by whoever tells a line, in any thread */
     kafka_log_fn *log;        /* NULL = to nobody; changed under `telling` only */
     void *log_context;
+    int log_level; /* the least urgent that is told */
     rd_kafka_t *handle;
     char *group; /* that it names to the broker; NULL = none */
     struct kafka_token_source *token; /* kafka_token.h; NULL = none */
@@ -49,6 +50,7 @@ struct kafka_client {
     char *sasl_username;
     char *sasl_password;
     char *sasl_password_given; /* which identifies its file */
+    _Atomic bool is_login_refused; /* since the file was last read */
     int64_t nudged_at_us;
 };
 

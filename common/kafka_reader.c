@@ -4,6 +4,7 @@
 
 #include "common/buf.h"
 #include "common/clock.h"
+#include "common/kafka_password.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -169,6 +170,8 @@ static rd_kafka_resp_err_t look_up(struct kafka_reader *reader, struct kafka_par
         partitions[i].offset = list->elems[i].offset >= 0 ? list->elems[i].offset : KAFKA_OFFSET_END;
     }
     rd_kafka_topic_partition_list_destroy(list);
+    if (code)
+        kafka_password_follow(&reader->client);
     return code;
 }
 

@@ -13,6 +13,8 @@ void secret_file_forget(const char *secret);
 
 /* Gives the present content of the file that had this secret, or NULL if there is no such file or it is unchanged. */
 bool secret_file_reread(const char *secret, char **ret_changed, struct error *error) MUST_USE;
+/* What the last such reading gave, without reading again; NULL as above, or if there was none. */
+char *secret_file_copy_last(const char *secret);
 /* Wipes it first. Accepts NULL. */
 void secret_file_free(char *secret);
 

@@ -1,4 +1,4 @@
-# ctest: LABEL kafka TIMEOUT 400 TAKES 40
+# ctest: LABEL kafka TIMEOUT 400 TAKES 70
 """A coordinator follows the files of its passwords, and needs no restart."""
 
 from pathlib import Path
@@ -81,7 +81,8 @@ def sasl_place(postgres, build, folder):
         broker.stop()
 
 
-def test_kafka_password__is_read_again_when_the_broker_refuses_it(sasl_place, tmp_path):
+@pytest.mark.parametrize("log_level", [None, 0])
+def test_kafka_password__is_read_again_when_the_broker_refuses_it(sasl_place, tmp_path, log_level):
     broker, file = sasl_place.kafka, write_secret(tmp_path / "password", "first-secret")
     stage = Stage(
         sasl_place,
@@ -91,6 +92,7 @@ def test_kafka_password__is_read_again_when_the_broker_refuses_it(sasl_place, tm
         kafka_sasl_mechanisms="PLAIN",
         kafka_sasl_username="coordinator",
         kafka_sasl_password_file=file,
+        kafka_log_level=log_level,
     )
     assert_decides(stage, "before")
     broker.stop()
@@ -98,4 +100,6 @@ def test_kafka_password__is_read_again_when_the_broker_refuses_it(sasl_place, tm
     Path(broker.config).write_text(Path(broker.config).read_text().replace("first-secret", "second-secret"))
     broker.resume()
     assert_decides(stage, "after")
+    sasl_place.ctl("kind", "add", "later", "--mode", "run")  # to begin its topic, an idle client must log in
+    assert stage.ask("later", "start", "new", {"holder": "a"})["outcome"] == "granted"
     assert "-secret" not in stage.coordinator.log_text()
