@@ -5,8 +5,7 @@
 
 #include "common/kafka_private.h"
 
-/* Before the handle is created. The client begins with the password that the last refusal in this process has led to.
- */
+/* Before the handle is created. The client begins with the password that this process has last read. */
 bool kafka_password_prepare(struct kafka_client *client, rd_kafka_conf_t *conf, const struct kafka_settings *settings,
                             struct error *error) MUST_USE;
 
