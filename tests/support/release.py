@@ -25,8 +25,17 @@ THIRD = "dfea9a8fb7bd55ac5c6b162de8c1690d4b0b71b1"  # 0.3.0
 FOURTH = "94b0d43fb8c6b61a6b7cac58bceb7166d46d9f02"  # 0.4.0
 FIFTH = "bb5b8d79d60e84319eeabc4be7d5ef7603a1784c"  # 0.5.0
 SIXTH = "7273c78fc68d9b8854e159eb70ab5d8136ac1a4b"  # 0.6.0
-LATEST = SIXTH
-VERSIONS = {"0.1.0": COMMIT, "0.2.0": SECOND, "0.3.0": THIRD, "0.4.0": FOURTH, "0.5.0": FIFTH, "0.6.0": SIXTH}
+SEVENTH = "1a97e34b3e49b2532e608427305c3fdf38a1b127"  # 0.7.0
+LATEST = SEVENTH
+VERSIONS = {
+    "0.1.0": COMMIT,
+    "0.2.0": SECOND,
+    "0.3.0": THIRD,
+    "0.4.0": FOURTH,
+    "0.5.0": FIFTH,
+    "0.6.0": SIXTH,
+    "0.7.0": SEVENTH,
+}
 ROOT = Path(__file__).resolve().parents[2]
 TARGETS = ("lease-coordinator", "leasectl", "lease-worker", "lease-royalty", "worker_probe")
 
