@@ -29,8 +29,9 @@ from ._job.chunks import DONE, Chunk, Part
 from ._job.result import PeriodResult
 from ._job.seal import Seal
 from ._lease import Lease
+from ._money.connect_errors import never_connected
 from ._money.sealed_list import Payment, SealedList
-from ._money.transfer import BankUnavailable, Transfer, TransferCancelled, TransferRefused, never_connected
+from ._money.transfer import BankUnavailable, Transfer, TransferCancelled, TransferRefused
 from ._outbox import Outbox
 from ._permit import Permit
 from ._results import Position, Result, Results

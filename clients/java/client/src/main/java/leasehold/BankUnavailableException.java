@@ -1,9 +1,7 @@
 package leasehold;
 
-import java.net.ConnectException;
-import java.net.UnknownHostException;
-import java.nio.channels.UnresolvedAddressException;
 import leasehold.annotation.Nullable;
+import leasehold.internal.money.ConnectErrors;
 
 /** A {@link Sender}'s {@code send} throws it if the request certainly was not carried out, and may succeed later. */
 public final class BankUnavailableException extends RuntimeException {
@@ -16,14 +14,6 @@ public final class BankUnavailableException extends RuntimeException {
      * says nothing about an earlier try of the same request, so turn the library's own retries off.
      */
     public static boolean neverConnected(Throwable error) {
-        Throwable cause = error;
-        for (int depth = 0; cause != null && depth < 20; depth++, cause = cause.getCause()) {
-            if (cause instanceof ConnectException || cause instanceof UnknownHostException
-                    || cause instanceof UnresolvedAddressException
-                    || cause.getClass().getSimpleName().endsWith("ConnectTimeoutException")) {
-                return true;
-            }
-        }
-        return false;
+        return ConnectErrors.neverConnected(error);
     }
 }
