@@ -158,7 +158,8 @@ static enum cli_exit fail_in_application(struct restart *restart, struct error *
         struct buf hint = BUF_INIT;
         buf_appendf(&hint,
                     "settle the difference in a later period instead; or add --despite %s, and reconcile what "
-                    "was sent with the new output yourself",
+                    "was sent with the new output yourself. A release pays each new payee id in full, and paid "
+                    "marks in the output are discarded with it",
                     buf_text(&restart->followers) + 1);
         enum cli_exit code = cli_fail(restart->cli, CLI_NO, buf_text(&hint), "%s", error->message);
         buf_release(&hint);
@@ -347,7 +348,8 @@ static void tell_later_periods(struct restart *restart) {
     else if (later.count > 0)
         cli_note(restart->cli,
                  "%zu later period%s may have built on its old output: %s%s. If the job carries amounts forward, start "
-                 "each of them over too, or they keep the old amounts",
+                 "each of them over too, or they keep the old amounts. No redo takes money back: a carried amount that "
+                 "they have paid leaves twice if this period now pays it too",
                  later.count, later.count == 1 ? "" : "s", buf_text(&later.names) + strlen(", "),
                  later.count > LATER_NAMED_MAX ? " and more" : "");
     buf_release(&later.names);

@@ -1,5 +1,5 @@
 # ctest: LABEL clients TIMEOUT 900 TAKES 60
-"""Every row of rules/seals.txt on each server, in both clients. The kits stand in for the coordinator."""
+"""Every row of rules/seals.txt and redos.txt on each server, in both clients. The kits stand in for the coordinator."""
 
 import importlib
 import sys
@@ -13,6 +13,7 @@ from shops import shop_on
 
 sys.path.append(f"{ROOT}/clients/python/tests")
 payroll_on, seals = importlib.import_module("payroll").payroll_on, importlib.import_module("test_seals")
+redos = importlib.import_module("test_redos")
 LACKS = {"postgresql": "lenient", "mariadb": "filter", "mysql": "lenient filter"}
 IGNORING_CASE = "CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level1', deterministic = false)"
 
@@ -38,3 +39,18 @@ def test_java(shop):
     environment = {"PAYROLL_DATABASE": shop.jdbc_url, "PAYROLL_PAYEE": f"varchar(40) {shop.collation}"}
     environment |= {"PAYROLL_LACKS": shop.lacks}
     assert run_java("SealsTest#seals", environment=environment) == len(shop.seals)
+
+
+@pytest.mark.slow
+def test_redos_in_python(shop):
+    with stack_of(shop, "driver") as stack:
+        for check, table in ((redos.test_redo, redos.REDOS), (redos.test_carried_amount, redos.CARRIED)):
+            for row in table:
+                with payroll_on(stack.database, shop.collation) as payroll:
+                    check(payroll, row)
+
+
+@pytest.mark.slow
+def test_redos_in_java(shop):
+    environment = {"PAYROLL_DATABASE": shop.jdbc_url, "PAYROLL_PAYEE": f"varchar(40) {shop.collation}"}
+    assert run_java("RedosTest", environment=environment) > len(redos.REDOS + redos.CARRIED)

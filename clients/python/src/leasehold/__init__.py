@@ -30,7 +30,8 @@ from ._job.result import PeriodResult
 from ._job.seal import Seal
 from ._lease import Lease
 from ._money.connect_errors import never_connected
-from ._money.sealed_list import Payment, SealedList
+from ._money.preview import Payment, ReleasePreview
+from ._money.sealed_list import SealedList
 from ._money.transfer import BankUnavailable, Transfer, TransferCancelled, TransferRefused
 from ._outbox import Outbox
 from ._permit import Permit
@@ -71,6 +72,7 @@ __all__ = [
     "Permit",
     "Position",
     "Refused",
+    "ReleasePreview",
     "Result",
     "Results",
     "RowLeased",

@@ -15,6 +15,7 @@ from .._errors import BasisChanged, CheckFailed, LeaseError, NotCommitted, Unsen
 from .._link.kafka import log
 from .._link.link import clock
 from .._message import extend, split
+from .._money import redo_doubts
 from .._run import Run
 from .._wire import Json, fields, reason_of
 from . import chunks, coverage, decision, doubts, failure, late_changes
@@ -305,6 +306,8 @@ class Settlement(chunks.Progress):
                 self._plan = period.plan | fields(rows=counts or None, totals=totals, watched=watched or None)
                 self._plan |= seal | fields(input=changed_input, lacks=self._job.find_lacks() or None)
                 self._plan |= self._job.conclude(chunk()) if self._job.conclude else {}
+                if seal:
+                    self.doubts += redo_doubts.find(opened.driver, self._job.run_of(self._period.name), self._plan)
                 self._plan |= fields(doubts=self._list_doubts(self._plan) or None)
                 is_confirmed = not self._attempt.basis.compares_at_close
                 self._record.update_period(opened.driver, PeriodState.COMPLETE if is_confirmed else None, self._plan)

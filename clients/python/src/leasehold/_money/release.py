@@ -19,8 +19,8 @@ from .._job.unheard import Unheard
 from .._link.kafka import log
 from .._outbox import Outbox
 from .._wire import Json, encode, fields
-from . import names, tables
-from .sealed_list import add_up
+from . import names, redo_doubts, tables
+from .preview import add_up
 from .tables import Transfers
 
 
@@ -95,6 +95,10 @@ class Release:
             self._approved(PeriodResult._of(chunk.period, plan)), "approved"
         ):
             raise Unready(say.AWAITING_APPROVAL(run, plan["seal"]))
+        # A payment may have been recorded since the redo finished, or an older client may have finished it.
+        late_doubts = redo_doubts.find(sql.driver_of(chunk.connection), run, plan)
+        if late_doubts and "doubts_dismissed_by" not in self._report(f"{self._after}/{chunk.period}", {}):
+            raise Unready(say.REDO_IN_DOUBT(run, late_doubts[0]))
         return True
 
     def copy(self, chunk: Chunk) -> object:

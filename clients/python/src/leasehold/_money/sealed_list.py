@@ -6,10 +6,9 @@ import heapq
 import io
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
-from decimal import Decimal, localcontext
-from typing import NamedTuple
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from decimal import Decimal
 
 from .. import _say as say
 from .._db import sql
@@ -20,19 +19,15 @@ from .._job.result import read_plan
 from .._job.seal import Sealed
 from .._job.seal_faults import describe_fault, find_fault
 from .._job.transactions import Transactions
-from . import names, tables
+from . import names
+from .preview import Payment as Payment  # Pickles of release 0.7.0 look for it here.
+from .preview import ReleasePreview, preview_of, totals_of
+from .released import ReleasedPeriod
 
 # What a spreadsheet leaves as it is: a short number, or a text that begins with a letter and is no date or truth value.
 _PLAIN = re.compile(
     r"(?i)[1-9][0-9]{0,10}|(?!(true|false|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\W*\d.*)$)[^\W\d_].*"
 )
-
-
-class Payment(NamedTuple):
-    reference: str
-    payee: str
-    amount: Decimal
-    currency: str | None
 
 
 @dataclass(frozen=True)
@@ -43,9 +38,11 @@ class SealedList:
     seal: str
     """Store it with the approval."""
     payments: tuple[Payment, ...]
-    """What a release sends. The totals, the payees and the file are those of these payments."""
+    """All that the period owes, paid or not. The totals, the payees and the file are those of these payments."""
     negatives: tuple[Payment, ...] = ()
     """The negative amounts, which are never sent. Their payees owe you money."""
+    preview: ReleasePreview | None = field(default=None, compare=False)
+    """What is paid already, and what would still leave. None unless a release has begun the period."""
 
     @property
     def payees(self) -> int:
@@ -54,7 +51,7 @@ class SealedList:
     @property
     def totals(self) -> Mapping[str, Decimal]:
         """By currency. If the seal names none, the only key is "amount"."""
-        return add_up((one.currency, one.amount) for one in self.payments)
+        return totals_of(self.payments)
 
     def largest(self, count: int = 10) -> list[Payment]:
         """That many of each currency."""
@@ -74,15 +71,6 @@ class SealedList:
         return text.getvalue().encode("utf-8-sig")
 
 
-def add_up(amounts: Iterable[tuple[str | None, Decimal]]) -> dict[str, Decimal]:
-    totals = defaultdict[str, Decimal](Decimal)
-    with localcontext() as exact:
-        exact.prec = 2 * tables.AMOUNT_CHARACTERS
-        for currency, amount in amounts:
-            totals[currency or "amount"] += amount
-    return dict(sorted(totals.items()))
-
-
 def read_list(database: Source, job: str, period: str) -> SealedList | None:
     """`job` has its kind. The rows are compared before and after they are read, because they are in no snapshot."""
     run = f"{job}/{period}"
@@ -98,14 +86,18 @@ def read_list(database: Source, job: str, period: str) -> SealedList | None:
         rows = sorted([*map(sql.text_of, row)] for row in sql.rows(driver, *sealed.amounts()))
         if not before == plan["seal"] == sealed.digest():
             raise Unsendable(say.SEAL_BROKEN(run, plan["sealing"]["table"]))
+        for key, amount in rows:
+            if fault := describe_fault(key, 1, amount):
+                raise Unsendable(say.UNSENDABLE(run, fault))
+        amounts = {key: Decimal(amount) for key, amount in rows}
+        released = ReleasedPeriod(driver, run)
+        preview = preview_of(released.read_standings(plan, amounts)) if released.read_seal() else None
     payments = []
-    for key, amount in rows:
-        if fault := describe_fault(key, 1, amount):
-            raise Unsendable(say.UNSENDABLE(run, fault))
+    for key, amount in amounts.items():
         currency = names.currency_of(key, plan)
-        payments += [Payment(f"{run}/{key}", names.payee_of(key, currency), Decimal(amount), currency)]
+        payments.append(Payment(f"{run}/{key}", names.payee_of(key, currency), amount, currency))
     negatives = tuple(one for one in payments if one.amount < 0)
-    return SealedList(period, plan["seal"], tuple(one for one in payments if one.amount > 0), negatives)
+    return SealedList(period, plan["seal"], tuple(one for one in payments if one.amount > 0), negatives, preview)
 
 
 def _as_text(cell: str) -> str:

@@ -302,7 +302,7 @@ public final class JobCall {
      * @throws UnsendableException if the period has no seal, or if its rows differ from the seal
      */
     public Optional<SealedList> sealedList() {
-        return Optional.ofNullable(SealedLists.read(historyOfFinished(), period));
+        return Optional.ofNullable(SealedLists.read(historyOfFinished(), client.backend.releasedTables(), period));
     }
 
     private History historyOfFinished() {

@@ -16,10 +16,12 @@ import leasehold.annotation.Nullable;
  * The payments of a finished period, which have been compared with its seal. Those of 0 are left out.
  *
  * @param seal store it with the approval
- * @param payments what a release sends. The totals, the payees and the file are those of these payments
+ * @param payments all that the period owes, paid or not. The totals, the payees and the file are those of these
  * @param negatives the negative amounts, which are never sent. Their payees owe you money
+ * @param preview what is paid already, and what would still leave. Null unless a release has begun the period
  */
-public record SealedList(String period, String seal, List<Payment> payments, List<Payment> negatives) {
+public record SealedList(String period, String seal, List<Payment> payments, List<Payment> negatives,
+        @Nullable ReleasePreview preview) {
     /** What a spreadsheet leaves alone: a short number, or a text that begins with a letter and is no date or truth. */
     private static final Pattern PLAIN = Pattern.compile("(?isU)|[1-9][0-9]{0,10}|(?!(true|false"
             + "|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\\W*\\d.*)$)\\p{L}.*");
@@ -27,12 +29,34 @@ public record SealedList(String period, String seal, List<Payment> payments, Lis
     /** The currency is null if the seal names none. */
     public record Payment(String reference, String payee, BigDecimal amount, @Nullable String currency) {}
 
+    /** The list of a period that no release has begun. */
+    public SealedList(String period, String seal, List<Payment> payments, List<Payment> negatives) {
+        this(period, seal, payments, negatives, null);
+    }
+
+    /** Leaves out the preview, so that a list stays equal to the approved one while its transfers are sent. */
+    @Override
+    public boolean equals(@Nullable Object other) {
+        return other instanceof SealedList list && Objects.equals(period, list.period)
+                && Objects.equals(seal, list.seal) && Objects.equals(payments, list.payments)
+                && Objects.equals(negatives, list.negatives);
+    }
+
+    @Override
+    public int hashCode() {
+        return Objects.hash(period, seal, payments, negatives);
+    }
+
     public long payees() {
         return payments.stream().map(Payment::payee).distinct().count();
     }
 
     /** By currency. If the seal names none, the only key is "amount". */
     public Map<String, BigDecimal> totals() {
+        return totalsOf(payments);
+    }
+
+    static Map<String, BigDecimal> totalsOf(List<Payment> payments) {
         return payments.stream()
                 .collect(Collectors.toMap(SealedList::groupOf, Payment::amount, BigDecimal::add, TreeMap::new));
     }

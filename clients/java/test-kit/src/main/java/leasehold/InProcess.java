@@ -33,6 +33,7 @@ import leasehold.internal.job.Transactions;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Pass;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.ReleasedTables;
 import leasehold.internal.money.TransferTables;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 
@@ -163,6 +164,11 @@ final class InProcess implements Backend {
     @Override
     public TransferTables transferTables() {
         return transfers;
+    }
+
+    @Override
+    public ReleasedTables releasedTables() {
+        return new MemoryReleases(transfers);
     }
 
     @Override

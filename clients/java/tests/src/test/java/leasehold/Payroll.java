@@ -21,6 +21,8 @@ import leasehold.internal.backend.Backend;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.job.Table;
 import leasehold.internal.link.Link;
+import leasehold.internal.money.RedoDoubts;
+import leasehold.internal.money.ReleasedTables;
 import leasehold.internal.money.TransferTables;
 
 /**
@@ -200,7 +202,8 @@ final class Payroll implements AutoCloseable {
     }
 
     private Backend withRealTables() {
-        Map<String, Object> tables = Map.of("jobTable", new Table(), "transferTables", new TransferTables());
+        Map<String, Object> tables = Map.of("jobTable", new Table(), "transferTables", new TransferTables(),
+                "releasedTables", new ReleasedTables(), "redoCheck", new RedoDoubts(new ReleasedTables()));
         return (Backend) Proxy.newProxyInstance(Backend.class.getClassLoader(), new Class<?>[] {Backend.class},
                 (self, method, arguments) -> {
                     if (method.getName().equals("afterChunk")) {

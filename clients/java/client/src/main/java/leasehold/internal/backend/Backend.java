@@ -7,12 +7,19 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 import leasehold.internal.job.JobHooks;
+import leasehold.internal.job.RedoCheck;
 import leasehold.internal.link.Pass;
 import leasehold.internal.link.Transport;
 import leasehold.internal.money.MoneyHooks;
+import leasehold.internal.money.RedoDoubts;
 
 /** What a client talks to: Kafka and the database or, in the test kit, a coordinator and a gate in this process. */
 public interface Backend extends Transport, JobHooks, MoneyHooks {
+    @Override
+    default RedoCheck redoCheck() {
+        return new RedoDoubts(releasedTables());
+    }
+
     /** Whether the gate admits each pass. The predicate knows those of the holder's open transactions. */
     default Boolean[] admit(JsonNode grant, List<Pass> passes, Predicate<Pass> isPending) {
         throw new UnsupportedOperationException();

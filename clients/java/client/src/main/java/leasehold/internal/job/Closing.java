@@ -90,7 +90,11 @@ final class Closing {
                 open.flush();
                 Plan plan = sealed.with("rows", counts).with("totals", sums).withAny("lacks", findLacks())
                         .with("watched", basis.toCompareLater(record.period.basis()));
-                plan = plan.withAny("doubts", listDoubts(plan, doubts));
+                List<String> found = new ArrayList<>(doubts);
+                if (declared.sealing() != null) {
+                    found.addAll(history.backend().redoCheck().findDoubts(open.connection(), history, plan));
+                }
+                plan = plan.withAny("doubts", listDoubts(plan, found));
                 if (declared.release() != null) {
                     plan.json().setAll(declared.release().conclude(open.connection(), declared.period().name()));
                 }

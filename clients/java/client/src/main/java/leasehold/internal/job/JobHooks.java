@@ -20,6 +20,8 @@ public interface JobHooks {
         return new OutboxTable();
     }
 
+    RedoCheck redoCheck();
+
     /** The time that decides which periods are due. */
     default Instant now(Clock clients) {
         return clients.instant();

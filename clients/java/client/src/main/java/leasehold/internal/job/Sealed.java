@@ -107,6 +107,11 @@ public final class Sealed {
         return isAggregate;
     }
 
+    /** Whether the amount depends on a condition, such as a minimum. */
+    public boolean hasCondition() {
+        return new Formula(amount).hasCondition();
+    }
+
     /** A query for each payee and amount as text. */
     String listing() throws SQLException {
         String amounts = text(amount) + " AS sealed_amount" + ROWS;

@@ -139,7 +139,7 @@ public class Table {
                 + (isMysql ? " ENGINE = InnoDB COLLATE = utf8mb4_bin" : "");
     }
 
-    static boolean isMissing(Throwable error) {
+    public static boolean isMissing(Throwable error) {
         return error instanceof SQLException sql
                 && (MISSING.contains(String.valueOf(sql.getSQLState())) || sql.getErrorCode() == MYSQL_DENIED);
     }

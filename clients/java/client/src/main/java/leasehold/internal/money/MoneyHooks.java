@@ -5,4 +5,8 @@ public interface MoneyHooks {
     default TransferTables transferTables() {
         return new TransferTables();
     }
+
+    default ReleasedTables releasedTables() {
+        return new ReleasedTables();
+    }
 }

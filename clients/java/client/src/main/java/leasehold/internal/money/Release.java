@@ -94,7 +94,19 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         if (!result.doubts().isEmpty() && !aboutEarlier.report(period, null, null).has("doubts_dismissed_by")) {
             return Say.RELEASE_IN_DOUBT.of(runOf(period));
         }
-        return approved.test(result) ? null : Say.AWAITING_APPROVAL.of(runOf(period), plan.seal());
+        return approved.test(result) ? findLateDoubt(period, plan)
+                : Say.AWAITING_APPROVAL.of(runOf(period), plan.seal());
+    }
+
+    /** A payment may have been recorded since the redo finished, or an older client may have finished it. */
+    private String findLateDoubt(String period, Plan plan) {
+        List<String> doubts = new ArrayList<>();
+        own.transact(null, open -> doubts.addAll(
+                own.backend().redoCheck().findDoubts(open.connection(), earlier.of(runOf(period)), plan)));
+        if (doubts.isEmpty() || aboutEarlier.report(period, null, null).has("doubts_dismissed_by")) {
+            return null;
+        }
+        return Say.REDO_IN_DOUBT.of(runOf(period), doubts.get(0));
     }
 
     @Override

@@ -4,6 +4,8 @@ import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
+import leasehold.ReleasePreview;
 import leasehold.SealedList;
 import leasehold.UnsendableException;
 import leasehold.internal.basis.Query;
@@ -19,7 +21,7 @@ public final class SealedLists {
     private SealedLists() {}
 
     /** Null unless the period has finished. The rows are compared twice, because they are in no snapshot. */
-    public static SealedList read(History ofJob, String period) {
+    public static SealedList read(History ofJob, ReleasedTables tables, String period) {
         String run = ofJob.run() + "/" + period;
         Plan plan = ofJob.readFinishedPlan(period);
         if (plan == null) {
@@ -29,6 +31,7 @@ public final class SealedLists {
             throw new UnsendableException(Say.UNSEALED.of(run));
         }
         List<List<String>> rows = new ArrayList<>();
+        var preview = new AtomicReference<ReleasePreview>();
         ofJob.transact(null, open -> {
             Sealed sealed = plan.sealed(open.connection(), run, period);
             Release.refuseIf(run, SealFaults.find(sealed));
@@ -38,8 +41,12 @@ public final class SealedLists {
             if (!before.equals(plan.seal()) || !before.equals(sealed.digest(amounts))) {
                 throw new UnsendableException(Say.SEAL_BROKEN.of(run, sealed.table));
             }
+            rows.forEach(row -> Release.refuseIf(run, SealFaults.describe(row.get(0), 1, row.get(1))));
+            var released = new ReleasedPeriod(open.connection(), ofJob.table(), tables, run);
+            if (released.readSeal() != null) {
+                preview.set(Standing.previewOf(released.readStandings(plan, rows)));
+            }
         });
-        rows.forEach(row -> Release.refuseIf(run, SealFaults.describe(row.get(0), 1, row.get(1))));
         List<SealedList.Payment> all = rows.stream()
                 .sorted(Comparator.comparing(row -> row.get(0))).map(row -> {
                     String currency = Names.currencyOf(row.get(0), plan);
@@ -47,6 +54,6 @@ public final class SealedLists {
                             new BigDecimal(row.get(1)), currency);
                 }).toList();
         return new SealedList(period, plan.seal(), all.stream().filter(one -> one.amount().signum() > 0).toList(),
-                all.stream().filter(one -> one.amount().signum() < 0).toList());
+                all.stream().filter(one -> one.amount().signum() < 0).toList(), preview.get());
     }
 }

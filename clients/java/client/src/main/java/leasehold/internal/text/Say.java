@@ -44,6 +44,9 @@ public interface Say {
     Message CHECK_FAILED = new Message("check_failed", "{0} has not finished: {1}. Correct the code or the data, and then use leasectl retry, or leasectl start-over to redo the period");
     Message AWAITING_APPROVAL = new Message("awaiting_approval", "the result of {0} is not approved; its seal is {1}");
     Message RELEASE_IN_DOUBT = new Message("release_in_doubt", "{0} has doubts: redo it if its amounts are wrong, or else confirm them with leasectl dismiss --doubts");
+    Message REDO_OVERPAYS = new Message("redo_overpays", "its redo would send {0}, although it has paid too much already: {1}. If that is the same money, it leaves twice");
+    Message REDO_PAYS_CARRIED = new Message("redo_pays_carried", "its redo would send {0}, who had 0 before and got money from {1}. If that period has carried the amount forward, it leaves twice");
+    Message REDO_IN_DOUBT = new Message("redo_in_doubt", "{0} waits for leasectl dismiss --doubts, because {1}");
     Message UNSENDABLE = new Message("unsendable", "{0} {1}. Correct the job or its input, and redo the period");
     Message UNSEALED = new Message("unsendable", "{0} finished without a seal: declare one in that job, for later periods. Send this one with the code that sent the periods before it. If there is none, see leasectl stuck");
     Message SEAL_BROKEN = new Message("unsendable", "the rows of {0} in {1} have changed since they were sealed");
@@ -120,6 +123,7 @@ public interface Say {
     Message PAYEE_REPEATED = new Message(null, "has {0} rows for the payee '{1}': seal SUM(amount), and if they have several currencies, name the seal's currency");
     Message AMOUNT_MISSING = new Message(null, "has no amount for the payee '{0}'");
     Message AMOUNT_INVALID = new Message(null, "has the amount {0} for the payee '{1}', which is no plain decimal number");
+    Message TRANSFERS_UNREADABLE = new Message(null, "{0} has been released, but this login cannot see what it has paid: grant it SELECT on leasehold_due and leasehold_transfer");
     Message TERM_MISSING = new Message(null, "has no amount in a row of the payee '{0}'; if that means 0, put COALESCE(amount, 0) inside the sum");
     Message COLUMN_BARE = new Message(null, "has {0} and {1} in {2} for the payee '{3}', and its amount takes only one of them: move that column into the sum");
     Message CURRENCIES_MIXED = new Message(null, "adds up the currencies {0} and {1} for the payee '{2}': name that column as the seal's currency, for one transfer in each. If they are converted already, take {3} out of the seal");

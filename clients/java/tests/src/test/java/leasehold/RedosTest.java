@@ -1,0 +1,120 @@
+package leasehold;
+
+import static leasehold.Payroll.JUNE;
+import static leasehold.Payroll.KIND;
+import static leasehold.RuleTables.each;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+
+import java.math.BigDecimal;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import leasehold.internal.text.Message;
+import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
+
+/** Every row of redos.txt. tests/clients/money/test_seals_on_servers.py runs them on the servers. */
+class RedosTest {
+    private static final String JULY = "2026-07";
+    private static final Map<String, String> AMOUNTS =
+            Map.of("minimum", "CASE WHEN SUM(amount) < 100 THEN 0 ELSE SUM(amount) END", "plain", "amount");
+
+    @TestFactory
+    Stream<DynamicTest> redos() {
+        return each("redos", 4, row -> {
+            try (var payroll = new Payroll()) {
+                payroll.seal(row.get(0), "amount", "per", "currency");
+                assertNull(payroll.job().sealedList().orElseThrow().preview());
+                payroll.release();
+                payroll.send(byName());
+                if (row.get(0).contains("returned")) {
+                    payroll.notice(Payroll.RUN + "/returned/KRW", "receipt", "closed");
+                    payroll.send(byName());
+                }
+                payroll.startOver();
+                payroll.seal(row.get(1), "amount", "per", "currency");
+                ReleasePreview preview = payroll.job().sealedList().orElseThrow().preview();
+                assertEquals(row.get(2), describe(preview));
+                releaseDespite(payroll, row.get(3));
+                assertEquals(describe(preview.toSend()), payroll.send().replace("KRW", ""));
+                assertEquals(payroll.bank.stream().map(Transfer::amount).reduce(BigDecimal::add).orElse(null),
+                        preview.totals().get("KRW"));
+            }
+        });
+    }
+
+    @TestFactory
+    Stream<DynamicTest> carriedAmounts() {
+        return each("redos", 5, row -> {
+            try (var payroll = new Payroll()) {
+                String amount = AMOUNTS.get(row.get(0));
+                payroll.seal(row.get(1), amount);
+                payroll.release();
+                payroll.earn(row.get(2));
+                payroll.client.job("pay", JULY).reads("contract/*").output("payout.period").seal("payee", amount)
+                        .execute(payroll::pay);
+                payroll.client.job("send", JULY).after("pay").release("transfers", result -> true);
+                payroll.send(byName());
+                payroll.startOver();
+                if (row.get(3).equals("yes")) {
+                    payroll.query("UPDATE leasehold_job SET state = 'mixed', last_position = NULL "
+                            + "WHERE part = '' AND run = ?", KIND + "/pay/" + JULY);
+                }
+                payroll.seal("ann 120", amount);
+                releaseDespite(payroll, row.get(4));
+                assertEquals("ann=120", payroll.send());
+            }
+        });
+    }
+
+    @Test
+    void aPaymentThatIsRecordedAfterTheRedoHoldsItsRelease() {
+        try (var payroll = new Payroll()) {
+            payroll.seal("refused 70", "amount");
+            payroll.release();
+            payroll.send(byName());
+            payroll.startOver();
+            payroll.seal("cy 70", "amount");
+            payroll.query("UPDATE leasehold_transfer SET state = 'confirmed', verdict = 'paid_elsewhere'");
+            assertEquals(List.of("NOT_READY", ""), List.of(payroll.release(), payroll.send()));
+            payroll.kit.dismissDoubts(KIND, "pay/" + JUNE);
+            assertEquals(List.of("FINISHED", "cy=70"), List.of(payroll.release(), payroll.send()));
+        }
+    }
+
+    private static Sender byName() {
+        return new Sender(transfer -> switch (transfer.payee()) {
+            case "refused" -> throw new TransferRefusedException("closed");
+            case "lost" -> throw new Payroll.Crash();
+            default -> "receipt";
+        }).hold((connection, transfer) -> transfer.payee().equals("held") ? "unverified" : null);
+    }
+
+    private static void releaseDespite(Payroll payroll, String doubt) {
+        List<String> codes = payroll.job().result().orElseThrow().doubts().stream().map(Message::codeOf).toList();
+        assertEquals(RuleTables.words(doubt), codes);
+        if (!codes.isEmpty()) {
+            assertEquals(List.of("NOT_READY", ""), List.of(payroll.release(), payroll.send()));
+            payroll.kit.dismissDoubts(KIND, "pay/" + JUNE);
+        }
+        assertEquals("FINISHED", payroll.release());
+    }
+
+    private static String describe(ReleasePreview preview) {
+        return Stream.of(Map.entry("to_send", preview.toSend()), Map.entry("added", preview.added()),
+                        Map.entry("stopped", preview.stopped()), Map.entry("paid", preview.paid()),
+                        Map.entry("perhaps_paid", preview.perhapsPaid()), Map.entry("overpaid", preview.overpaid()),
+                        Map.entry("underpaid", preview.underpaid()))
+                .filter(member -> !member.getValue().isEmpty())
+                .map(member -> member.getKey() + " " + describe(member.getValue())).collect(Collectors.joining("; "));
+    }
+
+    private static String describe(List<SealedList.Payment> payments) {
+        return payments.stream().map(payment -> payment.payee() + "="
+                        + payment.amount().stripTrailingZeros().toPlainString() + payment.currency())
+                .collect(Collectors.joining(" ")).replace("KRW", "");
+    }
+}

@@ -1,0 +1,94 @@
+"""Finds why the redo of a released period may pay the same money twice. rules/redos.txt has the rules."""
+
+from collections.abc import Sequence
+from decimal import Decimal
+from typing import Any
+
+from .. import _say as say
+from .._job.calendar import period_in
+from .._job.formula import Formula
+from .._job.record import Record, Row
+from .._job.seal import Sealed
+from .._job.seal_faults import describe_fault
+from .._wire import Json
+from . import names
+from .preview import ZERO, Payment, ReleasePreview, Standing, preview_of, totals_of
+from .released import ReleasedPeriod, note_record_of
+
+NAMED_MAX = 2  # A doubt must fit into a report. The sealed list has all payees.
+
+
+def find(driver: Any, run: str, plan: Json) -> list[str]:
+    """The doubts about the plan's seal. There are none unless another seal of the period has been released."""
+    released = ReleasedPeriod(driver, run)
+    if "unsendable" in plan or released.read_seal() in (None, plan["seal"]):
+        return []
+    sealed = Sealed(driver, run, plan, period_in(plan, run.split("/", 2)[2]))
+    rows = sealed.ask(sealed.listing)
+    if any(describe_fault(key, 1, amount) for key, amount in rows):
+        return []  # The release refuses such a list.
+    standings = released.read_standings(plan, {key: Decimal(amount) for key, amount in rows})
+    preview = preview_of(standings)
+    doubts = [_find_moved(standings, preview) or _find_excess(preview), _find_carried(driver, run, plan, preview)]
+    return [doubt for doubt in doubts if doubt]
+
+
+def _find_moved(standings: list[Standing], preview: ReleasePreview) -> str | None:
+    """A paid payee has left the list, and an unpaid one gets more than before, as when two ids are merged."""
+    remaining = {standing.sealed.payee for standing in standings if standing.sealed.amount > 0}
+    raised = {standing.sealed for standing in standings if standing.sealed.amount > standing.released}
+    dropped = [payment for payment in preview.overpaid if payment.payee not in remaining]
+    gaining = [payment for payment in preview.to_send + preview.stopped if payment in raised]
+    return say.REDO_OVERPAYS(_describe(gaining), _describe(dropped)) if dropped and gaining else None
+
+
+def _find_excess(preview: ReleasePreview) -> str | None:
+    """With a new payee's money, more than the sealed total of a currency would have left."""
+    underpaid = totals_of(preview.underpaid)
+    for currency, total in totals_of(preview.overpaid).items():
+        new = _in_currency(preview.added, currency)
+        if new and total > underpaid.get(currency, ZERO):
+            return say.REDO_OVERPAYS(_describe(new), _describe(_in_currency(preview.overpaid, currency)))
+    return None
+
+
+def _find_carried(driver: Any, run: str, plan: Json, preview: ReleasePreview) -> str | None:
+    """A payee was released with 0, and a later period that may have carried the amount has paid that payee.
+
+    A seller without sales has 0 too. So it takes a sign of carrying: a condition in the sealed amount, such as a
+    minimum, or a later period that is redone with this one.
+    """
+    new = {names.split(payment.reference)[1]: payment for payment in preview.added}
+    before = ReleasedPeriod(driver, run).read_amounts() if new else {}
+    candidates = [key for key in new if before.get(key) == 0]
+    if not candidates:
+        return None
+    has_minimum = Formula(plan["sealing"]["amount"]).has_condition
+    for later_run in _read_later_runs(driver, run):
+        later = ReleasedPeriod(driver, later_run)
+        present_seal = (Record(later_run).read_period(driver) or Row()).plan.get("seal")
+        if has_minimum or later.read_seal() != present_seal:
+            amounts = later.read_amounts()
+            if carried := [new[key] for key in candidates if amounts.get(key, ZERO) > 0]:
+                return say.REDO_PAYS_CARRIED(_describe(carried), later_run)
+    return None
+
+
+def _read_later_runs(driver: Any, run: str) -> list[str]:
+    kind, job, period = run.split("/", 2)
+    periods = note_record_of(f"{kind}/{job}").read_finished(driver)
+    return [f"{kind}/{job}/{other}" for other in sorted(periods) if other > period]
+
+
+def _in_currency(payments: Sequence[Payment], currency: str) -> list[Payment]:
+    return [payment for payment in payments if (payment.currency or "amount") == currency]
+
+
+def _describe(payments: Sequence[Payment]) -> str:
+    """Names the largest payments, as in: 5000 KRW to '7', 80 KRW to '1' and 3 more."""
+    named = []
+    for payment in sorted(payments, key=lambda payment: payment.amount, reverse=True)[:NAMED_MAX]:
+        currency = f" {payment.currency}" if payment.currency else ""
+        named.append(f"{payment.amount:f}{currency} to '{payment.payee}'")
+    rest = len(payments) - len(named)
+    return ", ".join(named) + (f" and {rest} more" if rest else "")

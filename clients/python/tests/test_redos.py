@@ -1,0 +1,82 @@
+"""Every row of redos.txt. tests/clients/money/test_seals_on_servers.py runs them on the servers."""
+
+import pytest
+from payroll import JUNE, KIND
+
+import leasehold
+from leasehold._message import split
+from rule_tables import rows
+
+JULY = "2026-07"
+AMOUNTS = {"minimum": "CASE WHEN SUM(amount) < 100 THEN 0 ELSE SUM(amount) END", "plain": "amount"}
+REDOS, CARRIED = rows("redos", 4), rows("redos", 5)
+
+
+def send_by_name(transfer):
+    if transfer.payee == "refused":
+        raise leasehold.TransferRefused
+    if transfer.payee == "lost":
+        raise TimeoutError
+    return "receipt"
+
+
+def describe(payments):
+    texts = (f"{payment.payee}={payment.amount.normalize():f}{payment.currency}" for payment in payments)
+    return " ".join(sorted(texts)).replace("KRW", "")
+
+
+def release_despite(payroll, doubt):
+    codes = [split(text)[1] for text in payroll.client.result_of("pay", JUNE).doubts]
+    assert (" ".join(codes) or "-") == doubt
+    if codes:
+        assert (payroll.release(), payroll.send()) == ("NOT_READY", "")
+        payroll.kit.dismiss_doubts(KIND, f"pay/{JUNE}")
+    assert payroll.release() == "FINISHED"
+
+
+@pytest.mark.parametrize("row", REDOS, ids=lambda row: " | ".join(row[:2]))
+def test_redo(payroll, row):
+    first, second, expected, doubt = row
+    payroll.seal(first, currency="currency")
+    assert payroll.client.sealed_list("pay", JUNE).preview is None
+    payroll.release()
+    payroll.send(send_by_name, hold=lambda _, transfer: "unverified" if transfer.payee == "held" else None)
+    if "returned" in first:
+        payroll.notice(f"{KIND}/pay/{JUNE}/returned/KRW", "receipt", "closed")
+        payroll.send(hold=lambda *_: "unverified")
+    payroll.start_over()
+    payroll.seal(second, currency="currency")
+    preview = payroll.client.sealed_list("pay", JUNE).preview
+    assert "; ".join(f"{name} {describe(listed)}" for name, listed in vars(preview).items() if listed) == expected
+    release_despite(payroll, doubt)
+    payroll.send()
+    assert describe(payroll.bank) == describe(preview.to_send)
+    assert sum(transfer.amount for transfer in payroll.bank) == preview.totals.get("KRW", 0)
+
+
+@pytest.mark.parametrize("row", CARRIED, ids=" | ".join)
+def test_carried_amount(payroll, row):
+    seal, june, july, is_july_redone, doubt = row
+    for period, earnings in ((JUNE, june), (JULY, july)):
+        payroll.seal(earnings, AMOUNTS[seal], period=period)
+        payroll.client.release("send", period, after="pay", to="transfers", approved=lambda _: True)
+    payroll.send(send_by_name)
+    payroll.start_over()
+    if is_july_redone == "yes":
+        mark = "UPDATE leasehold_test_job SET state = 'mixed', last_position = NULL WHERE part = '' AND run = %s"
+        payroll.query(mark, payroll.stored(f"{KIND}/pay/{JULY}"))
+    payroll.seal("ann 120", AMOUNTS[seal])
+    release_despite(payroll, doubt)
+    assert payroll.send() == "ann=120"
+
+
+def test_payment_that_is_recorded_after_the_redo__holds_its_release(payroll):
+    payroll.seal("refused 70")
+    payroll.release()
+    payroll.send(send_by_name)
+    payroll.start_over()
+    payroll.seal("cy 70")
+    payroll.query("UPDATE leasehold_test_transfer SET state = 'confirmed', verdict = 'paid_elsewhere'")
+    assert (payroll.release(), payroll.send()) == ("NOT_READY", "")
+    payroll.kit.dismiss_doubts(KIND, f"pay/{JUNE}")
+    assert (payroll.release(), payroll.send()) == ("FINISHED", "cy=70")

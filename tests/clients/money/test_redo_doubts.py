@@ -1,0 +1,48 @@
+# ctest: LABEL clients TIMEOUT 900 TAKES 40
+"""An operator follows what `leasectl stuck` says about the redo of a released period."""
+
+from leasectl import YES
+
+WHO = ("--actor", "ann", "--reason", "a test")
+
+
+def redo(month, rows):
+    month.ctl("start-over", month.run, "--discard", "--despite", month.release_job, *WHO).check(YES)
+    month.earn(rows)
+    assert month.compute() == "finished"
+
+
+def listed(month, problem, code):
+    return [entry for entry in month.problems(problem) if entry["code"] == code]
+
+
+def test_merged_seller__is_paid_again_only_after_a_dismissal(month):
+    month.earn({"1": 70, "7": 5000})
+    assert (month.compute(), month.release()) == ("finished", "finished")
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=2)
+    redo(month, {"1": 80, "9": 5000})
+    assert month.release() == "not_ready"
+    (doubt,) = listed(month, "doubted", "redo_overpays")
+    assert "would send 5000 to '9', although it has paid too much already: 5000 to '7'" in doubt["advice"]
+    month.follow(doubt, "--doubts")
+    assert month.release() == "finished"
+    month.await_counts(sent=1, differs=2)
+    assert month.received() == {"1": [70], "7": [5000], "9": [5000]}
+
+
+def test_payment_by_hand_after_the_redo__holds_the_release(month):
+    month.earn({"7": 5000})
+    month.bank.fate = lambda reference: "refused" if reference.endswith("/7") else "ok"
+    assert (month.compute(), month.release()) == ("finished", "finished")
+    month.payer.work(month.kind, "no")
+    month.await_counts(refused=1)
+    redo(month, {"9": 5000})
+    month.ctl("transfer", "resolve", f"{month.kind}/{month.run}/7", "--paid-elsewhere", *WHO).check(YES)
+    assert month.release() == "not_ready"
+    month.place.database.query("UPDATE lease.period_report SET since = since - interval '13 hours'")
+    (doubt,) = listed(month, "owed", "redo_in_doubt")
+    month.follow(doubt, "--doubts")
+    assert month.release() == "finished"
+    month.await_counts(sent=1, differs=1)
+    assert (month.received(), month.problems("owed")) == ({"9": [5000]}, [])
