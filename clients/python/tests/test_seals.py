@@ -10,9 +10,13 @@ from leasehold._job import seal_faults
 from rule_tables import rows
 
 SEALS = rows("seals", 4)
+ON_SQLITE = [row for row in SEALS if not row[3].startswith("float ")]
 
 
 def check(payroll, amount, also, earnings, result):
+    if result.startswith("float "):
+        payroll.query("ALTER TABLE payout MODIFY amount float")
+        result = result.removeprefix("float ")
     currency = also.removeprefix("per ") if also.startswith("per ") else None
     payroll.seal(earnings, amount, () if currency else also.strip("-").split(), currency)
     outcome, result = payroll.release(), result.removeprefix("lenient ").removeprefix("filter ")
@@ -22,7 +26,7 @@ def check(payroll, amount, also, earnings, result):
         assert (outcome, payroll.send()) == ("FINISHED", result)
 
 
-@pytest.mark.parametrize("row", SEALS, ids=lambda row: " | ".join(row[:3]))
+@pytest.mark.parametrize("row", ON_SQLITE, ids=lambda row: " | ".join(row[:3]))
 def test_seal(payroll, row):
     check(payroll, *row)
 
@@ -69,7 +73,20 @@ def test_sealed_list__adds_up_to_what_the_bank_pays(payroll):
     assert [one[1:] for one in listed.negatives] == [("ann", -2, "KRW")] and b"ann" not in listed.to_csv()
 
 
-@pytest.mark.parametrize(("payee", "cell"), [row[1:] for row in rows("seals", 3)])
+@pytest.mark.parametrize(("payee", "cell"), [row[1:] for row in rows("seals", 3) if row[0] == "cell"])
 def test_file__keeps_a_payee_as_text(payee, cell):
     text = leasehold.SealedList(JUNE, "", (leasehold.Payment("r", payee, Decimal("1.50"), None),)).to_csv().decode()
     assert text == f"\ufeffreference,payee,amount,currency\r\nr,{cell},1.50,\r\n"
+
+
+@pytest.mark.parametrize(("codes", "amounts"), [row[1:] for row in rows("seals", 3) if row[0] == "unit"])
+def test_fractions__are_below_the_minor_unit(codes, amounts):
+    def list_in(currency):
+        payments = (leasehold.Payment("r", "ann", Decimal(amount), currency) for amount in amounts.split())
+        return leasehold.SealedList(JUNE, "", tuple(payments))
+
+    for code in codes.split():
+        for found in (list_in(code).fractions(), list_in(None).fractions(code)):
+            assert [str(payment.amount) for payment in found] == amounts.split()[1:]
+    with pytest.raises(ValueError, match="names no currency"):
+        list_in(None).fractions()

@@ -14,7 +14,7 @@ from shops import shop_on
 sys.path.append(f"{ROOT}/clients/python/tests")
 payroll_on, seals = importlib.import_module("payroll").payroll_on, importlib.import_module("test_seals")
 redos = importlib.import_module("test_redos")
-LACKS = {"postgresql": "lenient", "mariadb": "filter", "mysql": "lenient filter"}
+LACKS = {"postgresql": "lenient float", "mariadb": "filter", "mysql": "lenient filter"}
 IGNORING_CASE = "CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level1', deterministic = false)"
 
 

@@ -108,7 +108,14 @@ class Sealed:
     @functools.cached_property
     def listing(self) -> Condition:
         """A query for each payee and amount as text."""
-        payee, amounts = self.key, [*self.text(self.amount), " AS sealed_amount", *self.rows]
+        return self._list([])
+
+    def listing_with_values(self) -> Condition:
+        """The listing, with each amount also as a double."""
+        return self._list([", (", self.amount, "\n) + 0e0 AS sealed_value"])
+
+    def _list(self, more_columns: Condition) -> Condition:
+        payee, amounts = self.key, [*self.text(self.amount), " AS sealed_amount", *more_columns, *self.rows]
         if not self.is_aggregate:
             return ["SELECT ", *payee, " AS sealed_payee, ", *amounts]
         exact = self.exact(self.key)
@@ -129,6 +136,14 @@ class Sealed:
         with contextlib.closing(self._driver.cursor()) as cursor:
             cursor.execute(f"SELECT * FROM {table} WHERE 1 = 0")
             return [column[0] for column in cursor.description]
+
+    def read_float_columns(self) -> set[str]:
+        """The names of the table's FLOAT columns in lower case, on MySQL. Other servers write all digits."""
+        if self._dialect != sql.MYSQL:
+            return set()
+        table = self._output.render([self._table], self._dialect, "?")[0]
+        columns = [map(sql.text_of, row[:2]) for row in sql.rows(self._driver, f"SHOW COLUMNS FROM {table}")]
+        return {name.lower() for name, data_type in columns if data_type.startswith("float")}
 
     def amounts(self) -> tuple[str, list[object]]:
         """The listing, and its parameters."""

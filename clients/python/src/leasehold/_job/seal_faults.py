@@ -18,17 +18,19 @@ CURRENCIES = """AED AFN ANG AOA ARS AUD AWG AZN BAM BBD BDT BGN BHD BIF BMD BND 
 WORDS = "ALL AMD BOB COP CUP GEL MAD MKD MOP PEN PHP RON RUB SLE SOS SVC TOP TRY".split()
 _CURRENCY_COLUMN = re.compile(r"(.*_)?(currency|ccy)_?(code|cd|id)?|(.*_)?curr_(code|cd)|통화(코드)?")
 _CURRENCY = re.compile(r"[A-Za-z0-9_]{1,12}")
-_AMOUNT = re.compile(r"-?[0-9]{1,30}(\.[0-9]{1,18})?")
+_AMOUNT = re.compile(r"-?[0-9]{1,30}(\.[0-9]+)?")
 _PAYEE = re.compile(r"[^\x00-\x20\x7f-\x9f]([^\x00-\x1f\x7f-\x9f]*[^\x00-\x20\x7f-\x9f])?")
 _IS_FAULTY = f""" HAVING min(sealed_payee) IS NULL OR sum(listed) <> 1 OR count(sealed_amount) = 0
     OR length(min(sealed_payee)) NOT BETWEEN 1 AND {tables.PAYEE_BYTES}
     OR length(min(sealed_payee)) <> length(rtrim(min(sealed_payee)))
     OR length(min(sealed_amount)) > {tables.AMOUNT_CHARACTERS} LIMIT 1"""
+# The text is off by half a cent, and by more than the 24 bits of a FLOAT explain.
+_HAS_LOST_DIGITS = " WHERE ABS(sealed_value - sealed_amount) > GREATEST(0.005, ABS(sealed_value) / POW(2, 24)) LIMIT 1"
 
 
 def find_fault(sealed: Sealed) -> str | None:
     """The text follows the name of the run."""
-    if fault := _find_in_currencies(sealed):
+    if fault := _find_in_currencies(sealed) or _find_lost_digits(sealed):
         return fault
     if isinstance(sealed.amount, Name):
         return _find_in_list(sealed)
@@ -53,7 +55,7 @@ def describe_fault(payee: str | None, count: int, amount: str | None) -> str | N
         return say.PAYEE_REPEATED(count, payee)
     if amount is None:
         return say.AMOUNT_MISSING(payee)
-    if not _AMOUNT.fullmatch(amount):
+    if not _AMOUNT.fullmatch(amount) or len(amount) > tables.AMOUNT_CHARACTERS:
         return say.AMOUNT_INVALID(repr(amount[:60]), payee)
     return None
 
@@ -70,6 +72,16 @@ def _find_in_currencies(sealed: Sealed) -> str | None:
         if first is not None and not _PAYEE.fullmatch(first):
             return describe_fault(first, 1, None)
     return say.CURRENCIES_MANY(TOTALS) if len(found) > TOTALS else None
+
+
+def _find_lost_digits(sealed: Sealed) -> str | None:
+    """MySQL writes six digits of a FLOAT. That is right for 12.34, but makes 1234570 of 1234567."""
+    if Formula(sealed.columns["amount"]).names.isdisjoint(sealed.read_float_columns()):
+        return None
+    query: Condition = ["SELECT CAST(sealed_value AS DECIMAL(65, 2)), sealed_payee, sealed_amount FROM ("]
+    for value, payee, text in sealed.ask([*query, *sealed.listing_with_values(), ") sealed", _HAS_LOST_DIGITS]):
+        return say.AMOUNT_ROUNDED(value, payee, text)
+    return None
 
 
 def _find_in_list(sealed: Sealed) -> str | None:

@@ -20,6 +20,7 @@ from .._job.seal import Sealed
 from .._job.seal_faults import describe_fault, find_fault
 from .._job.transactions import Transactions
 from . import names
+from .minor_units import has_fraction
 from .preview import Payment as Payment  # Pickles of release 0.7.0 look for it here.
 from .preview import ReleasePreview, preview_of, totals_of
 from .released import ReleasedPeriod
@@ -60,6 +61,19 @@ class SealedList:
             by_currency[one.currency or ""].append(one)
         groups = (group for _, group in sorted(by_currency.items()))
         return [one for group in groups for one in heapq.nlargest(count, group, key=lambda one: one.amount)]
+
+    def fractions(self, currency: str | None = None) -> list[Payment]:
+        """The payments that no bank can make exactly, such as 9670.967 KRW. `send` gets them as they are.
+
+        If the seal names no currency, pass its ISO 4217 code.
+        """
+        found = []
+        for payment in self.payments:
+            if not (code := payment.currency or currency):
+                raise ValueError(say.FRACTIONS_WITHOUT_CURRENCY())
+            if has_fraction(payment.amount, code):
+                found.append(payment)
+        return found
 
     def to_csv(self) -> bytes:
         """UTF-8 with a byte order mark, for Excel. A payee that a spreadsheet would change gets an apostrophe first."""

@@ -11,6 +11,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import leasehold.annotation.Nullable;
+import leasehold.internal.money.MinorUnits;
+import leasehold.internal.text.Say;
 
 /**
  * The payments of a finished period, which have been compared with its seal. Those of 0 are left out.
@@ -66,6 +68,25 @@ public record SealedList(String period, String seal, List<Payment> payments, Lis
         return payments.stream().collect(Collectors.groupingBy(SealedList::groupOf, TreeMap::new, Collectors.toList()))
                 .values().stream()
                 .flatMap(group -> group.stream().sorted(Comparator.comparing(Payment::amount).reversed()).limit(count))
+                .toList();
+    }
+
+    /**
+     * The payments that no bank can make exactly, such as 9670.967 KRW. {@code send} gets them as they are.
+     *
+     * @throws IllegalStateException if the seal names no currency
+     */
+    public List<Payment> fractions() {
+        if (payments.stream().anyMatch(payment -> payment.currency == null)) {
+            throw new IllegalStateException(Say.FRACTIONS_WITHOUT_CURRENCY.of());
+        }
+        return fractions("");
+    }
+
+    /** As {@link #fractions()}, with the ISO 4217 code for a seal that names no currency. */
+    public List<Payment> fractions(String currency) {
+        return payments.stream()
+                .filter(payment -> MinorUnits.hasFraction(payment.amount, Objects.toString(payment.currency, currency)))
                 .toList();
     }
 

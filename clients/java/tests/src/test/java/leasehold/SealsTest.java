@@ -20,16 +20,20 @@ import org.junit.jupiter.api.TestFactory;
 /** Every row of seals.txt. tests/clients/money/test_seals_on_servers.py runs it on the servers. */
 class SealsTest {
     /** The marks of the rows that are not for this server. */
-    private static final List<String> LACKS = words(Objects.toString(System.getenv("PAYROLL_LACKS"), "lenient"));
+    private static final List<String> LACKS =
+            words(Objects.toString(System.getenv("PAYROLL_LACKS"), "lenient float"));
     private static final String[] PER_CURRENCY = {"per", "currency"};
 
     @TestFactory
     Stream<DynamicTest> seals() {
         return each(rows("seals", 4).stream().filter(row -> !LACKS.contains(words(row.get(3)).get(0))), row -> {
             try (var payroll = new Payroll()) {
+                if (row.get(3).startsWith("float ")) {
+                    payroll.query("ALTER TABLE payout MODIFY amount float");
+                }
                 payroll.seal(row.get(2), row.get(0), words(row.get(1)).toArray(String[]::new));
                 String outcome = payroll.release();
-                String result = row.get(3).replaceFirst("^(lenient|filter) ", "");
+                String result = row.get(3).replaceFirst("^(lenient|filter|float) ", "");
                 boolean isRefused = result.startsWith("refused ");
                 assertTrue(outcome.contains(isRefused ? result.replace("refused ", "") : "FINISHED"), outcome);
                 assertEquals(isRefused ? "" : result, payroll.send());
@@ -57,11 +61,30 @@ class SealsTest {
 
     @TestFactory
     Stream<DynamicTest> cells() {
-        return each("seals", 3, row -> {
+        return each(rows("seals", 3).stream().filter(row -> row.get(0).equals("cell")), row -> {
             var payment = new SealedList.Payment("r", row.get(1), new BigDecimal("1.50"), null);
             assertEquals("\uFEFFreference,payee,amount,currency\r\nr," + row.get(2) + ",1.50,\r\n",
                     new String(new SealedList("", "", List.of(payment), List.of()).toCsv(), StandardCharsets.UTF_8));
         });
+    }
+
+    @TestFactory
+    Stream<DynamicTest> fractions() {
+        return each(rows("seals", 3).stream().filter(row -> row.get(0).equals("unit")), row -> {
+            List<String> amounts = words(row.get(2));
+            List<String> fractions = amounts.subList(1, amounts.size());
+            for (String code : words(row.get(1))) {
+                assertEquals(listOf(fractions, code).payments(), listOf(amounts, code).fractions());
+                assertEquals(listOf(fractions, null).payments(), listOf(amounts, null).fractions(code));
+            }
+            assertThrows(IllegalStateException.class, () -> listOf(amounts, null).fractions());
+        });
+    }
+
+    private static SealedList listOf(List<String> amounts, String currency) {
+        List<SealedList.Payment> payments = amounts.stream()
+                .map(amount -> new SealedList.Payment("r", "ann", new BigDecimal(amount), currency)).toList();
+        return new SealedList("", "", payments, List.of());
     }
 
     @Test

@@ -23,14 +23,18 @@ public final class SealFaults {
             XCD XCG XOF XPF YER ZAR ZMW ZWG""";
     public static final String WORDS = "ALL AMD BOB COP CUP GEL MAD MKD MOP PEN PHP RON RUB SLE SOS SVC TOP TRY";
     private static final int PAYEE_BYTES = 200;
+    private static final int AMOUNT_CHARACTERS = 50;
     private static final int CURRENCIES_MAX = 50;
     private static final String CURRENCY_COLUMN = "(.*_)?(currency|ccy)_?(code|cd|id)?|(.*_)?curr_(code|cd)|통화(코드)?";
-    private static final Pattern AMOUNT = Pattern.compile("-?[0-9]{1,30}(\\.[0-9]{1,18})?");
+    private static final Pattern AMOUNT = Pattern.compile("-?[0-9]{1,30}(\\.[0-9]+)?");
     private static final Pattern PAYEE = Pattern.compile("(?! )[^\\x00-\\x1f\\x7f-\\x9f]+(?<! )");
     private static final String IS_FAULTY = " HAVING min(sealed_payee) IS NULL OR sum(listed) <> 1 "
             + "OR count(sealed_amount) = 0 OR length(min(sealed_payee)) NOT BETWEEN 1 AND " + PAYEE_BYTES
             + " OR length(min(sealed_payee)) <> length(rtrim(min(sealed_payee))) "
-            + "OR length(min(sealed_amount)) > 50 LIMIT 1";
+            + "OR length(min(sealed_amount)) > " + AMOUNT_CHARACTERS + " LIMIT 1";
+    /** The text is off by half a cent, and by more than the 24 bits of a FLOAT explain. */
+    private static final String HAS_LOST_DIGITS =
+            " WHERE ABS(sealed_value - sealed_amount) > GREATEST(0.005, ABS(sealed_value) / POW(2, 24)) LIMIT 1";
 
     private final Sealed sealed;
     private final Formula formula;
@@ -46,6 +50,7 @@ public final class SealFaults {
     public static String find(Sealed sealed) throws SQLException {
         var faults = new SealFaults(sealed);
         String fault = sealed.currency == null ? null : faults.findInCurrencies();
+        fault = fault != null ? fault : faults.findLostDigits();
         return fault != null ? fault : faults.find();
     }
 
@@ -66,7 +71,8 @@ public final class SealFaults {
         if (amount == null) {
             return Say.AMOUNT_MISSING.of(payee);
         }
-        return AMOUNT.matcher(amount).matches() ? null : Say.AMOUNT_INVALID.of(quote(amount), payee);
+        boolean isPlain = AMOUNT.matcher(amount).matches() && amount.length() <= AMOUNT_CHARACTERS;
+        return isPlain ? null : Say.AMOUNT_INVALID.of(quote(amount), payee);
     }
 
     private String find() throws SQLException {
@@ -102,6 +108,18 @@ public final class SealFaults {
             }
         }
         return found.size() > CURRENCIES_MAX ? Say.CURRENCIES_MANY.of(CURRENCIES_MAX) : null;
+    }
+
+    /** MySQL writes six digits of a FLOAT. That is right for 12.34, but makes 1234570 of 1234567. */
+    private String findLostDigits() throws SQLException {
+        if (sealed.readFloatColumns().stream().noneMatch(formula.names()::contains)) {
+            return null;
+        }
+        for (List<String> row : sealed.ask("SELECT CAST(sealed_value AS DECIMAL(65, 2)), sealed_payee, sealed_amount "
+                + "FROM (" + sealed.listingWithValues() + ") sealed" + HAS_LOST_DIGITS)) {
+            return Say.AMOUNT_ROUNDED.of(row.get(0), row.get(1), row.get(2));
+        }
+        return null;
     }
 
     /** Each payee of the rows must be in the list once. A list of two plain columns is those rows. */

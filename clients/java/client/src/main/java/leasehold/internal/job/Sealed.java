@@ -9,6 +9,7 @@ import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Locale;
 import java.util.stream.Collectors;
 import leasehold.internal.basis.Digests;
 import leasehold.internal.basis.Query;
@@ -114,18 +115,38 @@ public final class Sealed {
 
     /** A query for each payee and amount as text. */
     String listing() throws SQLException {
-        String amounts = text(amount) + " AS sealed_amount" + ROWS;
-        if (listing == null && !isAggregate()) {
-            listing = "SELECT " + key() + " AS sealed_payee, " + amounts;
-        } else if (listing == null) {
-            // Only where it is needed, because another plan may round a sum otherwise, and so change a stored seal.
-            String grouping = " GROUP BY " + payee + (currency == null ? "" : "\n, " + currency);
-            boolean isMerged = !ask("SELECT 1" + ROWS + grouping + " HAVING min(" + exact(key()) + ") <> max("
-                    + exact(key()) + ") LIMIT 1").isEmpty();
-            listing = "SELECT min(" + key() + ") AS sealed_payee, " + amounts + grouping
-                    + (isMerged ? ", " + exact(key()) : "");
+        if (listing == null) {
+            listing = list("");
         }
         return listing;
+    }
+
+    /** The listing, with each amount also as a double. */
+    String listingWithValues() throws SQLException {
+        return list(", (" + amount + "\n) + 0e0 AS sealed_value");
+    }
+
+    private String list(String moreColumns) throws SQLException {
+        String amounts = text(amount) + " AS sealed_amount" + moreColumns + ROWS;
+        if (!isAggregate()) {
+            return "SELECT " + key() + " AS sealed_payee, " + amounts;
+        }
+        // Only where it is needed, because another plan may round a sum otherwise, and so change a stored seal.
+        String grouping = " GROUP BY " + payee + (currency == null ? "" : "\n, " + currency);
+        boolean isMerged = !ask("SELECT 1" + ROWS + grouping + " HAVING min(" + exact(key()) + ") <> max("
+                + exact(key()) + ") LIMIT 1").isEmpty();
+        return "SELECT min(" + key() + ") AS sealed_payee, " + amounts + grouping
+                + (isMerged ? ", " + exact(key()) : "");
+    }
+
+    /** The names of the table's FLOAT columns in lower case, on MySQL. Other servers write all digits. */
+    List<String> readFloatColumns() throws SQLException {
+        if (dialect != Dialect.MYSQL) {
+            return List.of();
+        }
+        return Dialect.query(connection, "SHOW COLUMNS FROM " + output.rowsOf(table, dialect).table()).stream()
+                .filter(column -> column.get(1).startsWith("float"))
+                .map(column -> column.get(0).toLowerCase(Locale.ROOT)).toList();
     }
 
     /** From the catalog, because the login may not read all of them. */

@@ -122,8 +122,10 @@ public interface Say {
     Message PAYEE_UNLISTED = new Message(null, "has rows for the payee '{0}', whom its sealed list lacks");
     Message PAYEE_REPEATED = new Message(null, "has {0} rows for the payee '{1}': seal SUM(amount), and if they have several currencies, name the seal's currency");
     Message AMOUNT_MISSING = new Message(null, "has no amount for the payee '{0}'");
-    Message AMOUNT_INVALID = new Message(null, "has the amount {0} for the payee '{1}', which is no plain decimal number");
+    Message AMOUNT_INVALID = new Message(null, "has the amount {0} for the payee '{1}', which is no plain decimal number of at most 50 characters");
+    Message AMOUNT_ROUNDED = new Message(null, "has the amount {0} for the payee '{1}' in a FLOAT column, which the server writes as {2}: make the column a DECIMAL");
     Message TRANSFERS_UNREADABLE = new Message(null, "{0} has been released, but this login cannot see what it has paid: grant it SELECT on leasehold_due and leasehold_transfer");
+    Message FRACTIONS_WITHOUT_CURRENCY = new Message(null, "the seal names no currency, so pass its code to fractions, such as KRW");
     Message TERM_MISSING = new Message(null, "has no amount in a row of the payee '{0}'; if that means 0, put COALESCE(amount, 0) inside the sum");
     Message COLUMN_BARE = new Message(null, "has {0} and {1} in {2} for the payee '{3}', and its amount takes only one of them: move that column into the sum");
     Message CURRENCIES_MIXED = new Message(null, "adds up the currencies {0} and {1} for the payee '{2}': name that column as the seal's currency, for one transfer in each. If they are converted already, take {3} out of the seal");

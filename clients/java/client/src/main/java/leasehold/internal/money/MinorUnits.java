@@ -1,0 +1,33 @@
+package leasehold.internal.money;
+
+import java.math.BigDecimal;
+import java.util.HashMap;
+import java.util.Locale;
+import java.util.Map;
+import leasehold.internal.job.SealFaults;
+
+/** The smallest amount that each currency of ISO 4217 can pay. rules/seals.txt has the rules. */
+public final class MinorUnits {
+    /** The JDK's own table differs between its versions. */
+    private static final Map<String, Integer> DECIMALS = new HashMap<>();
+
+    static {
+        define(SealFaults.CURRENCIES + " " + SealFaults.WORDS, 2);
+        define("BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX VND VUV XAF XOF XPF", 0);
+        define("BHD IQD JOD KWD LYD OMR TND", 3);
+    }
+
+    private MinorUnits() {}
+
+    /** Whether the amount has a part of the currency's minor unit. False for a code that ISO 4217 lacks. */
+    public static boolean hasFraction(BigDecimal amount, String currency) {
+        Integer decimals = DECIMALS.get(currency.toUpperCase(Locale.ROOT));
+        return decimals != null && amount.stripTrailingZeros().scale() > decimals;
+    }
+
+    private static void define(String codes, int decimals) {
+        for (String code : codes.split("\\s+")) {
+            DECIMALS.put(code, decimals);
+        }
+    }
+}
