@@ -182,6 +182,7 @@ def test_redo__needs_a_new_approval_and_pays_nobody_again(payroll):
     assert (release(first), payroll.send(send)) == ("FINISHED", "gone=3 more=2 same=1")
     payroll.start_over()
     second = payroll.seal("same 1; more 20; late 40; new 5")
+    payroll.kit.dismiss_doubts(KIND, f"pay/{JUNE}")
     assert (release(first), release(second)) == ("NOT_READY", "FINISHED")
     payroll.send()
     assert payroll.send() == "gone=3 late=40 more=2 new=5 same=1"

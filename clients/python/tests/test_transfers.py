@@ -184,6 +184,7 @@ def test_redo_with_another_payee__does_not_pay_everybody_again(payroll):
     payroll.send()
     payroll.start_over()
     payroll.settle(seal=leasehold.Seal(payee="note", amount="amount"))
+    payroll.kit.dismiss_doubts(KIND, f"pay/{JUNE}")
     assert (payroll.release(), payroll.send(payee="note")) == ("FINISHED", "ann=70")
 
 

@@ -98,10 +98,10 @@ class Month:
         """Whether the server does not say which tables a chunk uses."""
         return self.app.is_mysql and self.app.query("SELECT @@performance_schema") == [(0,)]
 
-    def compute_again(self, **options):
-        """A period that starts over on a blind server may have a doubt."""
+    def compute_again(self, doubts=0, **options):
+        """A period that starts over on a blind server may have one more doubt."""
         assert self.compute(**options) == "finished"
-        assert len(self.result()["doubts"]) <= self.is_blind
+        assert doubts <= len(self.result()["doubts"]) <= doubts + self.is_blind
         for problem in self.problems("doubted"):
             self.follow(problem, "--doubts")
 

@@ -24,7 +24,7 @@ def test_merged_seller__is_paid_again_only_after_a_dismissal(month):
     redo(month, {"1": 80, "9": 5000})
     assert month.release() == "not_ready"
     (doubt,) = listed(month, "doubted", "redo_overpays")
-    assert "would send 5000 to '9', although it has paid too much already: 5000 to '7'" in doubt["advice"]
+    assert "would send 5000 to '9', although it has paid too much already: 5000 to '7'" in doubt["cause"]
     month.follow(doubt, "--doubts")
     assert month.release() == "finished"
     month.await_counts(sent=1, differs=2)

@@ -56,7 +56,7 @@ def test_redo_after_the_release__needs_a_new_approval_and_pays_nobody_again(mont
     month.payer.work(month.kind, "no")
     month.await_counts(sent=3, waiting=2)
     month.payer.stop()
-    month.redo({"same": 1, "more": 20, "late": 40, "new": 6})
+    month.redo({"same": 1, "more": 20, "late": 40, "new": 6}, doubts=1)
     month.bank.fate = lambda _: "ok"
     month.payer.work(month.kind, "no")
     month.await_counts(sent=3, withheld=2)

@@ -159,6 +159,7 @@ class ReleasesTest {
         })));
         payroll.startOver();
         payroll.seal("same 1; more 20; late 40; new 5", "amount");
+        payroll.kit.dismissDoubts(Payroll.KIND, "pay/" + Payroll.JUNE);
         assertEquals("NOT_READY", payroll.release(result -> result.seal().equals(first)));
         assertSends("gone=3 late=40 more=2 new=5 same=1");
         assertEquals(List.of("dead", "dead", "finished"), Stream.of("more", "gone", "same")

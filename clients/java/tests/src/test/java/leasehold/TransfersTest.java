@@ -142,6 +142,7 @@ class TransfersTest {
             payroll.send();
             payroll.startOver();
             payroll.job().seal("currency", "amount").execute(payroll::pay);
+            payroll.kit.dismissDoubts(Payroll.KIND, "pay/" + Payroll.JUNE);
             assertEquals("FINISHED", payroll.release());
             assertEquals("ann=70", payroll.send(new Sender(payroll::accept).payee("currency")));
         });
