@@ -40,9 +40,8 @@ def test_payment_by_hand_after_the_redo__holds_the_release(month):
     redo(month, {"9": 5000})
     month.ctl("transfer", "resolve", f"{month.kind}/{month.run}/7", "--paid-elsewhere", *WHO).check(YES)
     assert month.release() == "not_ready"
-    month.place.database.query("UPDATE lease.period_report SET since = since - interval '13 hours'")
-    (doubt,) = listed(month, "owed", "redo_in_doubt")
+    (doubt,) = listed(month, "blocked", "redo_in_doubt")
     month.follow(doubt, "--doubts")
     assert month.release() == "finished"
     month.await_counts(sent=1, differs=1)
-    assert (month.received(), month.problems("owed")) == ({"9": [5000]}, [])
+    assert (month.received(), month.problems("blocked")) == ({"9": [5000]}, [])

@@ -17,8 +17,9 @@ from .._job.seal_faults import describe_fault, find_fault
 from .._job.transactions import Transactions
 from .._job.unheard import Unheard
 from .._link.kafka import log
+from .._message import extend, split
 from .._outbox import Outbox
-from .._wire import Json, encode, fields
+from .._wire import Json, encode, fields, reason_of
 from . import names, redo_doubts, tables
 from .preview import add_up
 from .tables import Transfers
@@ -95,11 +96,19 @@ class Release:
             self._approved(PeriodResult._of(chunk.period, plan)), "approved"
         ):
             raise Unready(say.AWAITING_APPROVAL(run, plan["seal"]))
-        # A payment may have been recorded since the redo finished, or an older client may have finished it.
-        late_doubts = redo_doubts.find(sql.driver_of(chunk.connection), run, plan)
-        if late_doubts and "doubts_dismissed_by" not in self._report(f"{self._after}/{chunk.period}", {}):
-            raise Unready(say.REDO_IN_DOUBT(run, late_doubts[0]))
+        if not plan.get("doubts"):
+            self._refuse_late_doubt(chunk, plan)
         return True
+
+    def _refuse_late_doubt(self, chunk: Chunk, plan: Json) -> None:
+        """A payment may have been recorded since the redo finished, or an older client may have finished it."""
+        run, lease = self._run_of(chunk), f"{self._after}/{chunk.period}"
+        if not (doubts := redo_doubts.find(sql.driver_of(chunk.connection), run, plan)):
+            return
+        reason = say.REDO_IN_DOUBT(doubts[0])
+        if "doubts_dismissed_by" not in self._report(lease, {"code": "blocked", "reason": reason_of(reason)}):
+            raise Unready(extend(say.RELEASE_IN_DOUBT(run), f"; {split(reason)[0]}"))
+        self._report(lease, {})  # This takes the report back.
 
     def copy(self, chunk: Chunk) -> object:
         """The copy is checked, not the output, so no edit can come between the check and a transfer."""

@@ -40,6 +40,7 @@ import leasehold.internal.job.State;
 import leasehold.internal.job.Unheard;
 import leasehold.internal.link.Wire;
 import leasehold.internal.money.TransferTables.Due;
+import leasehold.internal.text.Message;
 import leasehold.internal.text.Say;
 
 /**
@@ -94,8 +95,10 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         if (!result.doubts().isEmpty() && !aboutEarlier.report(period, null, null).has("doubts_dismissed_by")) {
             return Say.RELEASE_IN_DOUBT.of(runOf(period));
         }
-        return approved.test(result) ? findLateDoubt(period, plan)
-                : Say.AWAITING_APPROVAL.of(runOf(period), plan.seal());
+        if (!approved.test(result)) {
+            return Say.AWAITING_APPROVAL.of(runOf(period), plan.seal());
+        }
+        return result.doubts().isEmpty() ? findLateDoubt(period, plan) : null;
     }
 
     /** A payment may have been recorded since the redo finished, or an older client may have finished it. */
@@ -103,10 +106,15 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         List<String> doubts = new ArrayList<>();
         own.transact(null, open -> doubts.addAll(
                 own.backend().redoCheck().findDoubts(open.connection(), earlier.of(runOf(period)), plan)));
-        if (doubts.isEmpty() || aboutEarlier.report(period, null, null).has("doubts_dismissed_by")) {
+        if (doubts.isEmpty()) {
             return null;
         }
-        return Say.REDO_IN_DOUBT.of(runOf(period), doubts.get(0));
+        String reason = Say.REDO_IN_DOUBT.of(doubts.get(0));
+        if (!aboutEarlier.report(period, Reporter.Code.BLOCKED, reason).has("doubts_dismissed_by")) {
+            return Message.extend(Say.RELEASE_IN_DOUBT.of(runOf(period)), "; " + Message.withoutCode(reason));
+        }
+        aboutEarlier.report(period, null, null); // This takes the report back.
+        return null;
     }
 
     @Override

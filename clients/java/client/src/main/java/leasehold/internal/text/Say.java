@@ -46,7 +46,7 @@ public interface Say {
     Message RELEASE_IN_DOUBT = new Message("release_in_doubt", "{0} has doubts: redo it if its amounts are wrong, or else confirm them with leasectl dismiss --doubts");
     Message REDO_OVERPAYS = new Message("redo_overpays", "its redo would send {0}, although it has paid too much already: {1}. If that is the same money, it leaves twice");
     Message REDO_PAYS_CARRIED = new Message("redo_pays_carried", "its redo would send {0}, who had 0 before and got money from {1}. If that period has carried the amount forward, it leaves twice");
-    Message REDO_IN_DOUBT = new Message("redo_in_doubt", "{0} waits for leasectl dismiss --doubts, because {1}");
+    Message REDO_IN_DOUBT = new Message("redo_in_doubt", "no money is released, because {0}");
     Message UNSENDABLE = new Message("unsendable", "{0} {1}. Correct the job or its input, and redo the period");
     Message UNSEALED = new Message("unsendable", "{0} finished without a seal: declare one in that job, for later periods. Send this one with the code that sent the periods before it. If there is none, see leasectl stuck");
     Message SEAL_BROKEN = new Message("unsendable", "the rows of {0} in {1} have changed since they were sealed");
