@@ -12,6 +12,10 @@ public final class BankUnavailableException extends RuntimeException {
     /**
      * Whether a request has failed before it had a connection, however an HTTP library or an SDK has wrapped that. It
      * says nothing about an earlier try of the same request, so turn the library's own retries off.
+     *
+     * <p><b>Turn redirects off too, or the payee can be paid twice.</b> A bank may pay, and then redirect to an address
+     * that refuses the connection. The answer is then false only with {@code HttpURLConnection}, because the errors of
+     * other clients do not show the redirect.
      */
     public static boolean neverConnected(Throwable error) {
         return ConnectErrors.neverConnected(error);
