@@ -149,6 +149,11 @@ class Sealed:
         """The listing, and its parameters."""
         return self._render(self.listing)
 
+    def rows_of(self, key: str) -> tuple[str, list[object]]:
+        """A query for all columns of one transfer's rows, and its parameters."""
+        query, parameters = self._render(["SELECT *", *self.rows, " AND ", *self.key])
+        return f"{query} = {sql.mark_of(self._driver)}", [*parameters, key]
+
     def digest(self, amounts: tuple[str, Sequence[object]] | None = None) -> str:
         """`amounts` reads a copy of the payees and amounts in place of the output's."""
         queries = [amounts or self.amounts()]

@@ -15,7 +15,7 @@ from .._errors import BasisChanged, CheckFailed, LeaseError, NotCommitted, Unsen
 from .._link.kafka import log
 from .._link.link import clock
 from .._message import extend, split
-from .._money import redo_doubts
+from .._money import paid_marks, redo_doubts
 from .._run import Run
 from .._wire import Json, fields, reason_of
 from . import chunks, coverage, decision, doubts, failure, late_changes
@@ -112,7 +112,7 @@ class Settlement(chunks.Progress):
         self._record.mark_finished(self._transactions)
         self.doubts += [say.BLIND_START_OVER()] * ("blind" in self._plan) + self._plan.get("input", [])
         if "seal" in self._plan:  # they are listed as its doubts
-            self.doubts = []
+            self.doubts = [self._plan["marks_lost"]] if "marks_lost" in self._plan else []
 
     def check(self) -> None:
         if self._stop.is_asked or self._has_failed.is_set():
@@ -307,7 +307,9 @@ class Settlement(chunks.Progress):
                 self._plan |= seal | fields(input=changed_input, lacks=self._job.find_lacks() or None)
                 self._plan |= self._job.conclude(chunk()) if self._job.conclude else {}
                 if seal:
-                    self.doubts += redo_doubts.find(opened.driver, self._job.run_of(self._period.name), self._plan)
+                    run = self._job.run_of(self._period.name)
+                    self.doubts += redo_doubts.find(opened.driver, run, self._plan)
+                    self._plan |= fields(marks_lost=paid_marks.describe_loss(opened.driver, run, self._plan))
                 self._plan |= fields(doubts=self._list_doubts(self._plan) or None)
                 is_confirmed = not self._attempt.basis.compares_at_close
                 self._record.update_period(opened.driver, PeriodState.COMPLETE if is_confirmed else None, self._plan)

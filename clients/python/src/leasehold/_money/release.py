@@ -200,4 +200,7 @@ def _note(table: Transfers, plan: Json, currencies: set[str], is_redone: bool) -
     _, last = table.read_plans()
     earlier = last.get("currencies", [""] * is_redone)
     payee = last.get("payee") if is_redone and table.may_have_paid() else plan["sealing"]["payee"]
-    table.note_released(fields(payee=payee, currencies=sorted({*earlier, *currencies}), redone=is_redone), not last)
+    note = fields(payee=payee, currencies=sorted({*earlier, *currencies}), redone=is_redone)
+    if last.get("marked"):
+        note |= {"marked": last["marked"], "marked_since": last["marked_since"]}
+    table.note_released(note, not last)

@@ -93,6 +93,7 @@ final class Closing {
                 List<String> found = new ArrayList<>(doubts);
                 if (declared.sealing() != null) {
                     found.addAll(history.backend().redoCheck().findDoubts(open.connection(), history, plan));
+                    plan = plan.withAny("marks_lost", PaidMarks.describeLoss(open.connection(), history, plan));
                 }
                 plan = plan.withAny("doubts", listDoubts(plan, found));
                 if (declared.release() != null) {

@@ -30,6 +30,15 @@ public record History(JobHooks backend, Table table, Transactions transactions, 
         return new History(backend, table, transactions, other);
     }
 
+    /** The row that has what this period's releases have noted. */
+    History ofReleaseNote() {
+        return of(releaseNoteOf(run));
+    }
+
+    public static String releaseNoteOf(String run) {
+        return run.replaceFirst("/", "/~released/");
+    }
+
     /** For transactions in another database, such as that of the guards. */
     History in(DataSource database) {
         return new History(backend, table, new JdbcTransactions(database), run);

@@ -245,7 +245,7 @@ final class PeriodAttempt {
         }
         doubts.addAll(record.plan().texts("input"));
         // Like a late sale, they are listed until someone has made up for them. A sealed result lists them itself.
-        for (String doubt : record.plan().seal() == null ? doubts : List.<String>of()) {
+        for (String doubt : record.plan().seal() == null ? doubts : record.plan().lostMarks()) {
             Link.LOG.warn("{} has finished, but {}", run, doubt);
             call.reporter().tryToReport(call.declared().period().name(), Reporter.Code.CHANGED, doubt);
         }

@@ -122,6 +122,11 @@ public record Plan(ObjectNode json) {
         return json.path("unsendable").textValue();
     }
 
+    /** The report, if there is one, that a redo has discarded what a Sender wrote into the output. */
+    List<String> lostMarks() {
+        return json.has("marks_lost") ? List.of(json.get("marks_lost").asText()) : List.of();
+    }
+
     public Sealed sealed(Connection connection, String run, String period) throws SQLException {
         return new Sealed(connection, run, json.path("sealing"), output(period));
     }

@@ -173,6 +173,14 @@ public final class Sealed {
         return queryOf(listing());
     }
 
+    /** A query for all columns of one transfer's rows. */
+    Query rowsOf(String transferKey) {
+        Query query = queryOf("SELECT *" + ROWS + " AND " + key() + " = ?");
+        List<Object> parameters = new ArrayList<>(List.of(query.parameters()));
+        parameters.add(transferKey);
+        return new Query(query.sql(), parameters.toArray());
+    }
+
     /** {@code amounts} may read a copy of the payees and amounts. */
     public String digest(Query amounts) throws SQLException {
         List<String> lines = new ArrayList<>(List.of(run, amounts.read(connection)));

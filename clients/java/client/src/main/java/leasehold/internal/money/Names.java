@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import leasehold.internal.job.History;
 import leasehold.internal.job.Plan;
 import leasehold.internal.link.Wire;
 
@@ -77,6 +78,6 @@ public final class Names {
 
     /** The run of the row in leasehold_job that has what the period's releases have noted. */
     static String releasedOf(String run) {
-        return run.replaceFirst("/", "/~released/");
+        return History.releaseNoteOf(run);
     }
 }

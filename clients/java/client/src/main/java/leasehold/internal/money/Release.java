@@ -210,6 +210,10 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         JsonNode first = isRedone && tables().mayHavePaid(connection, run) ? last : plan.json().path("sealing");
         ObjectNode note = Wire.object().put("payee", first.path("payee").textValue()).put("redone", isRedone);
         currencies.forEach(note.putArray("currencies")::add);
+        if (!last.path("marked").isEmpty()) {
+            note.set("marked", last.get("marked"));
+            note.set("marked_since", last.get("marked_since"));
+        }
         if (row != null) {
             own.table().delete(connection, key, "");
         }

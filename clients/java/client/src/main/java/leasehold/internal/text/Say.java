@@ -47,6 +47,7 @@ public interface Say {
     Message REDO_OVERPAYS = new Message("redo_overpays", "its redo would send {0}, although it has paid too much already: {1}. If that is the same money, it leaves twice");
     Message REDO_PAYS_CARRIED = new Message("redo_pays_carried", "its redo would send {0}, who had 0 before and got money from {1}. If that period has carried the amount forward, it leaves twice");
     Message REDO_IN_DOUBT = new Message("redo_in_doubt", "no money is released, because {0}");
+    Message PAID_MARKS_LOST = new Message("paid_marks_lost", "its redo has replaced the rows of {0} that the Sender's record had changed, so paid payees may look unpaid there. Pay nobody from those rows");
     Message UNSENDABLE = new Message("unsendable", "{0} {1}. Correct the job or its input, and redo the period");
     Message UNSEALED = new Message("unsendable", "{0} finished without a seal: declare one in that job, for later periods. Send this one with the code that sent the periods before it. If there is none, see leasectl stuck");
     Message SEAL_BROKEN = new Message("unsendable", "the rows of {0} in {1} have changed since they were sealed");
@@ -126,6 +127,7 @@ public interface Say {
     Message AMOUNT_ROUNDED = new Message(null, "has the amount {0} for the payee '{1}' in a FLOAT column, which the server writes as {2}: make the column a DECIMAL");
     Message TRANSFERS_UNREADABLE = new Message(null, "{0} has been released, but this login cannot see what it has paid: grant it SELECT on leasehold_due and leasehold_transfer");
     Message FRACTIONS_WITHOUT_CURRENCY = new Message(null, "the seal names no currency, so pass its code to fractions, such as KRW");
+    Message PAID_MARKS_UNSEEN = new Message(null, "cannot tell whether record writes into the output of {0}, which a redo would discard unreported: {1}");
     Message TERM_MISSING = new Message(null, "has no amount in a row of the payee '{0}'; if that means 0, put COALESCE(amount, 0) inside the sum");
     Message COLUMN_BARE = new Message(null, "has {0} and {1} in {2} for the payee '{3}', and its amount takes only one of them: move that column into the sum");
     Message CURRENCIES_MIXED = new Message(null, "adds up the currencies {0} and {1} for the payee '{2}': name that column as the seal's currency, for one transfer in each. If they are converted already, take {3} out of the seal");
