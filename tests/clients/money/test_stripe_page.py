@@ -38,7 +38,7 @@ def shop(tmp_path, monkeypatch):
         exec(code.replace("find=find)", "find=find, database=connect)"), page)
         return page
 
-    for name, value in {"STRIPE_SECRET_KEY": "sk_test_local", "STRIPE_WEBHOOK_SECRET": SECRET, "no_proxy": "*"}.items():
+    for name, value in {"STRIPE_SECRET_KEY": "sk_live_local", "STRIPE_WEBHOOK_SECRET": SECRET, "no_proxy": "*"}.items():
         monkeypatch.setenv(name, value)
     with Stripe() as stripe, payroll_on(lambda: sqlite3.connect(tmp_path / "shop.db"), "") as payroll:
         stripe.balances.update({(None, "usd"): 10**6, (None, "krw"): 10**6})
@@ -116,6 +116,41 @@ def test_returned_payout__is_paid_again_once(shop, fault):
     event = shop.stripe.fail(shop.stripe.objects["payouts"][0])
     assert [deliver(), deliver(), retry(shop), deliver()] == ["returned", "returned", "sent", "sent"]
     assert shop.stripe.holdings() == {"banks usd": 1234}
+
+
+def test_event_of_test_mode__is_no_return(shop):
+    release(shop)
+    work(shop)
+    event = shop.stripe.failure_event(shop.stripe.objects["payouts"][0] | {"id": "po_staging"}, livemode=False)
+    with contextlib.closing(shop.payroll.connect()) as connection:
+        shop.page["on_webhook"](connection, *event)
+        connection.commit()
+    assert work(shop, 2) == "sent"
+
+
+@pytest.mark.parametrize("lags", [False, True])
+def test_pending_funds__are_paid_out_once_they_are_available(shop, lags):
+    shop.stripe.pending, shop.stripe.lags = {"acct_ann"}, lags
+    release(shop)
+    assert work(shop, 3) == "unsent"
+    shop.stripe.pending.clear()
+    assert (work(shop), shop.stripe.holdings()) == ("sent", {"banks usd": 1234})
+
+
+def test_disconnected_account__is_refused(shop):
+    shop.stripe.disconnected.add("acct_ann")
+    release(shop)
+    assert (work(shop), shop.stripe.holdings()) == ("refused", {})
+
+
+@pytest.mark.parametrize("present_account", ["acct_ann", "acct_new"])
+def test_account_that_is_disconnected_after_a_lost_answer__ends_with_a_person(shop, present_account):
+    shop.stripe.faults["payouts"] = ["lost"]
+    release(shop)
+    work(shop)
+    shop.stripe.disconnected.add("acct_ann")
+    shop.page["account_of"] = lambda _: present_account
+    assert (work(shop, 25), shop.stripe.holdings()) == ("undecided", {"banks usd": 1234})
 
 
 def test_stripe_that_is_down__has_certainly_not_paid(shop, closed_port):

@@ -42,18 +42,25 @@ class Stripe(loopback.Server):
         """By account and currency. The platform's account is None."""
         self.faults = collections.defaultdict(list)
         """What happens to the next requests to an endpoint: limited, lost, crashed, or drained by another request."""
-        self.lags = False
+        self.lags, self.disconnected = False, set()
+        self.pending = set()
+        """The accounts whose funds are not available yet."""
 
     def get(self, path, fields, headers):
+        if (account := headers["Stripe-Account"]) in self.disconnected:
+            return error(403, "account_invalid")
         if path == "balance":
-            own = [{"amount": amount, "currency": key[1]} for key, amount in self.balances.items() if key[0] is None]
-            return 200, {"object": "balance", "available": own}
+            own = [{"amount": amount, "currency": key[1]} for key, amount in self.balances.items() if key[0] == account]
+            available, pending = ([], own) if account in self.pending else (own, [])
+            return 200, {"object": "balance", "available": available, "pending": pending}
         wanted = {name: fields[name] for name in fields.keys() - {"limit"}} | {"account": headers["Stripe-Account"]}
         found = [one for one in self.objects[path] if wanted.items() <= one.items() and not self.lags]
         return 200, {"object": "list", "data": found[::-1], "has_more": False, "url": f"/v1/{path}"}
 
     def post(self, path, fields, headers):
         fault, key = self.faults[path].pop(0) if self.faults[path] else None, headers["Idempotency-Key"]
+        if headers["Stripe-Account"] in self.disconnected:
+            return error(403, "account_invalid")
         if fault == "limited":
             return error(429, "rate_limit")
         if fault == "drained":
@@ -68,7 +75,9 @@ class Stripe(loopback.Server):
         amount, currency = int(fields["amount"]), fields["currency"]
         if account in self.closed:
             return error(400, "bank_account_unusable")
-        if self.balances[account, currency] < amount:
+        if fields.get("destination") in self.disconnected:
+            return error(403, "account_invalid")
+        if self.balances[account, currency] < amount or account in self.pending:
             return error(400, "balance_insufficient")
         self.balances[account, currency] -= amount
         self.balances[fields.get("destination", "banks"), currency] += amount
@@ -83,7 +92,11 @@ class Stripe(loopback.Server):
         payout |= {"status": "failed", "failure_code": "account_closed"}
         self.balances[payout["account"], payout["currency"]] += payout["amount"]
         self.balances["banks", payout["currency"]] -= payout["amount"]
-        body = json.dumps({"id": "evt_1", "object": "event", "type": "payout.failed", "data": {"object": payout}})
+        return self.failure_event(payout, livemode=True)
+
+    def failure_event(self, payout, livemode):
+        event = {"id": "evt_1", "object": "event", "type": "payout.failed", "livemode": livemode}
+        body = json.dumps(event | {"data": {"object": payout}})
         now = int(time.time())
         return body, f"t={now},v1={hmac.new(SECRET.encode(), f'{now}.{body}'.encode(), hashlib.sha256).hexdigest()}"
 
