@@ -59,14 +59,15 @@ class Jobs(Settler):
 
 
 @contextlib.contextmanager
-def money_program(client, tree, place, app, bank, store):
-    """Runs the application of 0.6.0. Yields a function that gives it a line, and returns the outcome."""
+def money_program(version, client, tree, place, app, bank, store):
+    """Runs the application of that release. Yields a function that gives it a line, and returns the outcome."""
     shop = (mysql_shop if app.is_mysql else postgresql_shop)(app.database)
     environment = place.environment(app_database=app.url) | {"DATABASE": shop.jdbc_url}
     if client == "python":
-        command = ["env", f"PYTHONPATH={tree}/clients/python/src", sys.executable, "-B", PROGRAMS / "0.6.0/money.py"]
+        program = PROGRAMS / version / "money.py"
+        command = ["env", f"PYTHONPATH={tree}/clients/python/src", sys.executable, "-B", program]
     else:
-        command = java_command("0.6.0", "", "Money", tree, "batch|jpa|hib|logback")
+        command = java_command(version, "", "Money", tree, "batch|jpa|hib|logback")
     command, pipe = ["setpriv", "--pdeathsig", "KILL", *command, bank.url, store], subprocess.PIPE
 
     def call(line):

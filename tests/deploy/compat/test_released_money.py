@@ -16,6 +16,7 @@ from fixtures import folder_of
 from job_programs import money_program
 from job_site import SERVERS
 from leasectl import YES, Leasectl
+from money_site import await_counts, earn, files, received
 from outboxes import app_on
 from pages import snippet
 from place import Place
@@ -30,32 +31,6 @@ THREE = [("a", 10, "KRW"), ("a", 10, "KRW"), ("b", 300, "KRW"), ("c", 4000, "KRW
 MIXED = [("a", 130000, "KRW"), ("a", 100, "USD"), ("b", 300, "KRW")]
 DUE = {"a": [20], "b": [300], "c": [4000]}
 FATES = {"refused": "refused", "undecided": "unanswered", "waiting": "unavailable"}
-
-
-def earn(site, period, rows):
-    site.app.query("DELETE FROM earning WHERE period = %s", period)
-    for page, row in enumerate(rows):
-        site.app.query("INSERT INTO earning VALUES (%s, %s, %s, %s, %s)", period, *row, page // 2)
-
-
-def received(site, period):
-    return site.bank.received(f"settlement/royalties/{period}/")
-
-
-def await_counts(site, period, **expected):
-    def counts():
-        (row,) = site.ctl("transfer", "count", f"settlement/send-royalties/{period}", "-o", "json").json
-        return {key: count for key, count in row.items() if count and key not in ("id", "period", "released", "amount")}
-
-    def has_them():
-        assert counts() == expected
-        return True
-
-    eventually(has_them, 60, f"the transfers of {period} are {expected}", every=0.1)
-
-
-def files(site):
-    return sorted(str(path.relative_to(site.store)) for path in site.store.rglob("*") if path.is_file())
 
 
 def store(site, old):
@@ -95,7 +70,7 @@ def site(request, postgres, kafka, build, tmp_path_factory):
             site.ctl("kind", "add", kind, "--mode", "pool").check(YES)
         site.ctl("outbox", "install").check(YES)
         forwarder = app.forwarder(rolling.old)
-        with money_program(client, rolling.released, rolling.old, app, bank, site.store) as old:
+        with money_program("0.6.0", client, rolling.released, rolling.old, app, bank, site.store) as old:
             store(site, old)
         assert forwarder.stop()
 
@@ -103,7 +78,7 @@ def site(request, postgres, kafka, build, tmp_path_factory):
         site.ctl, bank.fate = Leasectl.of(rolling.new, app_database=app.url), lambda _: "ok"
         site.ctl("outbox", "install").check(YES)
         app.forwarder(rolling.new)
-        site.new = stack.enter_context(money_program(client, release.ROOT, rolling.new, app, bank, site.store))
+        site.new = stack.enter_context(money_program("0.6.0", client, release.ROOT, rolling.new, app, bank, site.store))
         site.new("work")
         yield site
 
