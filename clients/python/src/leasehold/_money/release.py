@@ -90,20 +90,21 @@ class Release:
         run, plan = self._run_of(chunk), self._read_earlier(chunk).plan
         if "seal" not in plan or "unsendable" in plan:
             return True
+        self._refuse_late_doubt(chunk, plan)
         if plan.get("doubts") and "doubts_dismissed_by" not in self._report(f"{self._after}/{chunk.period}", {}):
             raise Unready(say.RELEASE_IN_DOUBT(run))
         if self._approved is not None and not answer_of(
             self._approved(PeriodResult._of(chunk.period, plan)), "approved"
         ):
             raise Unready(say.AWAITING_APPROVAL(run, plan["seal"]))
-        if not plan.get("doubts"):
-            self._refuse_late_doubt(chunk, plan)
         return True
 
     def _refuse_late_doubt(self, chunk: Chunk, plan: Json) -> None:
         """A payment may have been recorded since the redo finished, or an older client may have finished it."""
         run, lease = self._run_of(chunk), f"{self._after}/{chunk.period}"
-        if not (doubts := redo_doubts.find(sql.driver_of(chunk.connection), run, plan)):
+        known_codes = {split(doubt)[1] for doubt in plan.get("doubts", ())}
+        found = redo_doubts.find(sql.driver_of(chunk.connection), run, plan)
+        if not (doubts := [doubt for doubt in found if split(doubt)[1] not in known_codes]):
             return
         reason = say.REDO_IN_DOUBT(doubts[0])
         if "doubts_dismissed_by" not in self._report(lease, {"code": "blocked", "reason": reason_of(reason)}):

@@ -91,14 +91,15 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         if (plan.seal() == null || plan.sealFault() != null) {
             return null;
         }
+        String lateDoubt = findLateDoubt(period, plan);
+        if (lateDoubt != null) {
+            return lateDoubt;
+        }
         PeriodResult result = plan.toResult(period);
         if (!result.doubts().isEmpty() && !aboutEarlier.report(period, null, null).has("doubts_dismissed_by")) {
             return Say.RELEASE_IN_DOUBT.of(runOf(period));
         }
-        if (!approved.test(result)) {
-            return Say.AWAITING_APPROVAL.of(runOf(period), plan.seal());
-        }
-        return result.doubts().isEmpty() ? findLateDoubt(period, plan) : null;
+        return approved.test(result) ? null : Say.AWAITING_APPROVAL.of(runOf(period), plan.seal());
     }
 
     /** A payment may have been recorded since the redo finished, or an older client may have finished it. */
@@ -106,6 +107,8 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         List<String> doubts = new ArrayList<>();
         own.transact(null, open -> doubts.addAll(
                 own.backend().redoCheck().findDoubts(open.connection(), earlier.of(runOf(period)), plan)));
+        List<String> knownCodes = plan.toResult(period).doubts().stream().map(Message::codeOf).toList();
+        doubts.removeIf(doubt -> knownCodes.contains(Message.codeOf(doubt)));
         if (doubts.isEmpty()) {
             return null;
         }
