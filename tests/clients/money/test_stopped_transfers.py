@@ -1,6 +1,8 @@
 # ctest: LABEL clients TIMEOUT 900 TAKES 150
 """An operator stops transfers. Here the outbox's remedies send money or drop it, and must say so."""
 
+import json
+
 import pytest
 
 from payers import KIND
@@ -71,6 +73,8 @@ def test_paused_transfers__get_the_amounts_of_a_redo(month):
     month.payer.work(month.kind, "no")
     month.redo({"a": 1, "b": 2})
     assert (month.release(), month.received()) == ("finished", {})
+    waiting = month.app.query(f"SELECT next_payload FROM {month.app.table} WHERE kind = %s ORDER BY name", month.kind)
+    assert [json.loads(payload)["amount"] for (payload,) in waiting] == ["1", "2"]
     month.ctl("resume", month.kind, *WHO).check(0)
     month.await_counts(sent=2)
     assert month.received() == {"a": [1], "b": [2]}

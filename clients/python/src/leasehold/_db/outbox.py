@@ -36,9 +36,10 @@ _REMEMBERS = {
 _REFERENCE_ALL = "SELECT lease_outbox.reference(%s, k) FROM unnest(%s::text[]) WITH ORDINALITY t (k, n) ORDER BY n"
 _ENQUEUE_EACH = "SELECT count(lease_outbox.enqueue(%s, k, p::jsonb)) FROM unnest(%s::text[], %s::text[]) t (k, p)"
 # As leasehold_enqueue, which costs a call for each row. The release has checked the keys and the payloads.
+# next_payload comes first, because on MariaDB an assignment to `payload` overwrites the text of VALUES(payload).
 _ENQUEUE_EACH_MYSQL = """INSERT INTO leasehold_outbox (kind, name, payload, due_at) VALUES {}
-    ON DUPLICATE KEY UPDATE payload = IF(is_sent, payload, VALUES(payload)),
-    due_at = IF(is_sent, due_at, VALUES(due_at)), next_payload = IF(is_sent, VALUES(payload), NULL),
+    ON DUPLICATE KEY UPDATE next_payload = IF(is_sent, VALUES(payload), NULL),
+    due_at = IF(is_sent, due_at, VALUES(due_at)), payload = IF(is_sent, payload, VALUES(payload)),
     next_due_at = IF(is_sent, VALUES(due_at), NULL)"""
 _BEGIN_ONE_MYSQL = "UPDATE leasehold_outbox SET has_begun = true WHERE kind = %s AND name = UNHEX(%s) AND serial > 0"
 _NOT_BEGUN = {

@@ -37,10 +37,13 @@ public class OutboxTable {
             + "AND current_setting('transaction_isolation') = 'read committed' "
             + "AND NOT EXISTS (SELECT FROM lease_outbox.item WHERE kind = ? AND name = ANY (" + KEYS + "))";
 
-    /** As leasehold_enqueue, which costs a call for each row. The release has checked the keys and the payloads. */
+    /**
+     * As leasehold_enqueue, which costs a call for each row. The release has checked the keys and the payloads.
+     * next_payload comes first, because on MariaDB an assignment to payload overwrites the text of VALUES(payload).
+     */
     private static final String ENQUEUE_EACH_MYSQL = "INSERT INTO leasehold_outbox (kind, name, payload, due_at) "
-            + "VALUES %s ON DUPLICATE KEY UPDATE payload = IF(is_sent, payload, VALUES(payload)), "
-            + "due_at = IF(is_sent, due_at, VALUES(due_at)), next_payload = IF(is_sent, VALUES(payload), NULL), "
+            + "VALUES %s ON DUPLICATE KEY UPDATE next_payload = IF(is_sent, VALUES(payload), NULL), "
+            + "due_at = IF(is_sent, due_at, VALUES(due_at)), payload = IF(is_sent, payload, VALUES(payload)), "
             + "next_due_at = IF(is_sent, VALUES(due_at), NULL)";
 
     /** A reference makes a purge a check that is due now, so it is among the last rows to become due, or was sent. */
