@@ -1,0 +1,152 @@
+"""An operator who knows the bank's statement and what leasectl prints, and who believes each exit status."""
+
+import re
+import shlex
+from concurrent.futures import ThreadPoolExecutor
+
+from leasectl import NO, YES, all_problems
+
+RUN = "settlement/pay/2026-06"
+PREFIX = f"transfers/{RUN}/"
+COMMAND_STOPS = {"a cancel", "a dismissal"}
+DIFFERENCE = re.compile(r"(?P<sent>-?\d+)(?P<other_currency> [A-Z]+)? was sent, and (?P<due>-?\d+)")
+
+
+def in_parallel(act, things):
+    with ThreadPoolExecutor(8) as threads:
+        list(threads.map(act, things))
+
+
+class Operator:
+    def __init__(self, deployment, accounts):
+        self.deployment, self.accounts = deployment, accounts
+        self.listed, self.other_problems = {}, {}
+
+    def look(self):
+        """Reads `stuck`. The problems of single transfers go into `listed`, by account."""
+        self.listed, self.other_problems = {}, {}
+        for problem in all_problems(self.deployment.ctl):
+            if problem["subject"].startswith(PREFIX):
+                self.listed[problem["subject"].removeprefix(PREFIX)] = problem
+            else:
+                self.other_problems[problem["problem"]] = problem
+
+    def read_states(self):
+        """From the view behind `transfer ls`, which also has the transfers that an adoption has brought."""
+        rows = self.deployment.place.database.query("SELECT kind || '/' || lease, state FROM lease.transfers")
+        return {name.removeprefix(PREFIX): state for name, state in rows}
+
+    def read_withdrawn(self):
+        if "outbox_withdrawn" not in self.other_problems:
+            return set()
+        rows = self.follow(self.other_problems["outbox_withdrawn"], "--dry-run", "-o", "json").check(YES).json
+        return {row["key"].removeprefix(f"{RUN}/") for row in rows}
+
+    def follow(self, problem, word, *more):
+        """Types the last choice that has the word."""
+        commands = [shlex.split(choice["command"])[1:] for choice in problem["choices"]]
+        words = next(words for words in reversed(commands) if word in words)
+        return self.deployment.ctl(*(self.deployment.app.url if one == "URL" else one for one in words), *more)
+
+    # ---- the commands among a payee's events ----
+
+    def retry(self, account):
+        if self._command(account, "retry"):
+            account.stops.clear()
+            account.is_dismissed = False
+
+    def cancel(self, account):
+        if self._command(account, "cancel"):
+            account.stops.add("a cancel")
+
+    def dismiss(self, account):
+        problem = self.listed.pop(account.key, None)
+        differs = problem and problem["problem"] == "transfer_differs"
+        correction = self._read_correction(account) if differs else account.correction
+        if self._command(account, "dismiss", problem=problem):
+            account.stops.add("a dismissal")
+            account.is_dismissed = not differs
+            account.correction = correction
+
+    def by_hand(self, account):
+        if done := self._command(account, "transfer resolve", "--paid-elsewhere"):
+            account.pay_by_hand(int(re.search(r"recorded (-?\d+) as paid elsewhere", done.err)[1]))
+
+    def verdict(self, account):
+        """Tells what the statement shows about an undecided transfer."""
+        problem = self.listed.get(account.key)
+        if not problem or problem["problem"] != "transfer_undecided":
+            return
+        del self.listed[account.key]
+        if "--returned" in str(problem["choices"]):
+            self.follow(problem, "--sent" if account.standing else "--returned")
+        elif payment := self._payment_in_question(account):
+            receipt = ["--receipt", payment.receipt]
+            if "--amount" in self.follow(problem, "--sent", *receipt).err:
+                self.follow(problem, "--sent", *receipt, "--amount", payment.amount)
+        elif self.follow(problem, "--not-sent").code == YES:
+            account.stops &= COMMAND_STOPS
+
+    def record_return(self, account, payment):
+        number = payment.reference.partition("/payment-")[2] or 1
+        if self._command(account, "transfer resolve", "--returned", "--payment", number):
+            payment.is_return_known = True
+
+    # ---- the end of a month ----
+
+    def follow_advice(self):
+        """Takes one choice of each problem. Returns whether there was any."""
+        listed, withdrawn = list(self.listed), self.read_withdrawn()
+        if "dead" in self.other_problems:
+            dead = [key for key, state in self.read_states().items() if state == "failed"]
+            in_parallel(self.retry, [self.accounts[key] for key in dead])
+        in_parallel(self._take_choice, [self.accounts[key] for key in listed])
+        if withdrawn:
+            self.follow(self.other_problems["outbox_withdrawn"], "--requeue").check(YES)
+            for key in withdrawn:
+                self.accounts[key].stops -= COMMAND_STOPS
+        return bool(listed or withdrawn or "dead" in self.other_problems)
+
+    def _take_choice(self, account):
+        problem = self.listed[account.key]
+        if problem["problem"] == "transfer_undecided":
+            self.verdict(account)
+        elif problem["problem"] == "transfer_differs":
+            self.dismiss(account)
+        elif "leasectl retry" in str(problem["choices"]):
+            self.retry(account)
+        else:
+            self.by_hand(account)
+
+    def _command(self, account, command, *options, problem=None):
+        """Types the command as `stuck` has printed it, if it has. Returns None if the command is refused."""
+        problem, word = problem or self.listed.get(account.key), options[-1] if options else command
+        if problem and any(word in choice["command"].split() for choice in problem["choices"]):
+            done = self.follow(problem, word)
+        else:
+            done = self.deployment.operate(*command.split(), PREFIX + account.key, *options)
+        assert done.code in (YES, NO), done
+        if done.code == NO:
+            return None
+        self.listed.pop(account.key, None)
+        return done
+
+    def _payment_in_question(self, account):
+        """The latest payment, unless the application's books show that its return has been dealt with."""
+        if account.standing or not account.payments:
+            return account.standing
+        reversals = self.deployment.app.query("SELECT 1 FROM ledger WHERE account = %s AND amount < 0", account.key)
+        number = int(account.payments[-1].reference.partition("/payment-")[2] or 1)
+        return account.payments[-1] if len(reversals) < number else None
+
+    def _read_correction(self, account):
+        """What is booked for a later period once the operator has done what the transfer's detail says."""
+        (row,) = self.deployment.ctl("transfer", "ls", PREFIX + account.key, "-o", "json").check(YES).json
+        amounts = DIFFERENCE.search(row.setdefault("detail", "missing"))
+        account.check(amounts, "Advice ends", f"it is listed as differing, but its detail is {row['detail']}")
+        if not amounts:
+            return account.correction
+        if left := re.search(r"(-?\d+) is left to book", row["detail"]):
+            return account.correction + int(left[1])
+        difference = int(amounts["due"]) - (0 if amounts["other_currency"] else int(amounts["sent"]))
+        return difference if "must add up to" in row["detail"] else account.correction + difference

@@ -1,0 +1,84 @@
+# ctest: LABEL histories TIMEOUT 5400 TAKES 1200 BUSY
+"""No order of events pays a payee twice, or after a stop. README.md says how to run one history alone."""
+
+import os
+import random
+import secrets
+
+import pytest
+
+import history
+from accounts import Bank
+from deployment import Deployment
+from outboxes import app_on
+from search import Search
+
+STACKS = ["python on postgresql", "java on mysql", "python on mysql", "java on postgresql"]
+EXAMPLE = "python on postgresql: plain release backup cancel restore work"
+SHORT_ENOUGH = 3
+
+
+@pytest.fixture
+def seeded(request):
+    if "LEASE_TEST_HISTORY" in os.environ:
+        pytest.skip("LEASE_TEST_HISTORY asks for one history alone")
+    seed = os.environ.get("LEASE_TEST_SEED", "1")
+    print(f"LEASE_TEST_SEED={seed}")
+    return random.Random(f"{seed} {request.node.name}")
+
+
+@pytest.fixture
+def check(request, postgres, kafka, build, folder):
+    def live_through(month, stack):
+        client, _, server = stack.split()
+        (own := folder / secrets.token_hex(3)).mkdir()
+        with (
+            app_on(server, request) as app,
+            Bank() as bank,
+            Deployment((postgres, kafka, build), own, app, client, bank) as deployment,
+        ):
+            deployment.set_up(is_released="upgrade" in month.steps or "LEASE_TEST_RELEASED" in os.environ)
+            failures = Search(deployment, month).run()
+        lines = (f"{rule} ({account}): {month.describe(one)}\n" for one, rule, account in failures)
+        (own / "failures.txt").write_text("".join(lines))
+        return failures
+
+    def check(month, stack):
+        failures = live_through(month, stack)
+        summary = f"{len(failures)} failures in {len(month.histories)} histories"
+        print(summary)
+        if not failures:
+            return
+        if len(failures[0][0]) > SHORT_ENOUGH and len(month.histories) > 1 and "NO_SHRINK" not in os.environ:
+            failures = live_through(history.shortenings(month, failures[0][0]), stack) or failures
+        shortest, rule, _ = failures[0]
+        pytest.fail(f"{summary}. {rule}\nLEASE_TEST_HISTORY='{stack}: {month.describe(shortest)}'", pytrace=False)
+
+    return check
+
+
+def test_one_history(check):
+    stack, _, text = os.environ.get("LEASE_TEST_HISTORY", EXAMPLE).partition(":")
+    check(history.parse(text), stack)
+
+
+@pytest.mark.parametrize(
+    ("name", "stack", "more_payees"),
+    [("restored", "python on postgresql", 30), ("adopted", "java on mariadb", 30), ("older-backup", "python on mariadb", 0)],
+    ids=["restored", "adopted", "older-backup"],
+)
+def test_sample(check, seeded, name, stack, more_payees):
+    check(history.known_month(name, seeded, more_payees), stack)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("number", range(len(STACKS)))
+def test_each_pair_of_a_payees_events(check, seeded, number):
+    check(history.payee_pairs(seeded, has_opening=number >= 2, half=number % 2), STACKS[number])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("order", history.month_orders(), ids="-".join)
+def test_each_pair_of_the_months_events(check, seeded, order):
+    stack = STACKS[history.month_orders().index(order) % len(STACKS)]
+    check(history.random_month(history.steps_around(order, seeded), seeded, 80), stack)
