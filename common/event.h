@@ -118,6 +118,7 @@ struct command_item {
     const char *why;  /* fail, release: its reason */
     const char *code; /* fail */
     int64_t payment;  /* fail; 0 if absent */
+    const char *transfer; /* finish, fail, release: JSON text */
     int retry;        /* fail: 0 or 1, its default filled in; -1 for other commands */
     const char *payload; /* finish: result; request: payload */
     int64_t serial;      /* request; 0 if absent */
@@ -175,7 +176,8 @@ struct command {
     int64_t park_ms;        /* edit */
     const char *step;       /* advance */
     const char *why;        /* the sender's own reason */
-    const char *resolution; /* resolve, retry: its verdict */
+    const char *resolution; /* resolve, retry: its verdict. cancel, dismiss: its `cause` */
+    const char *transfer;   /* finish, fail, release, retry: JSON text */
     const char *edit_id;    /* edit, cancel: the message id of the parked edit that it refers to */
     const char *old;        /* edit: what its author saw, JSON text; part of the payload then */
     int more;               /* start: 0 or 1, its default filled in; -1 for other commands */

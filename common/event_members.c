@@ -175,6 +175,14 @@ static bool read_payment_verdict(struct reading *reading, const struct member *m
     return read_checked(reading, member, value, check_payment_verdict, "paid_elsewhere");
 }
 
+static enum event_reason check_cause(struct slice text) {
+    return check_choice(text, (const char *const[]){"restore", "requeue", NULL});
+}
+
+static bool read_cause(struct reading *reading, const struct member *member, const json_t *value) {
+    return read_checked(reading, member, value, check_cause, "restore or requeue");
+}
+
 static enum event_reason check_dismissal(struct slice text) {
     return check_choice(text, (const char *const[]){"doubts", NULL});
 }
@@ -446,12 +454,14 @@ static const struct member renew_members[] = {
     PROGRESS, {"started_over", read_progress, false, AT(why), 0, 0},
 };
 static const struct member advance_members[] = {GRANT, {"step", read_step, true, AT(step), 0, 0}};
-static const struct member finish_members[] = {GRANT, OBJECT("result"), {"basis", read_basis, false, AT(basis), 0, 0}};
+#define TRANSFER {"transfer", read_object, false, AT(transfer), 0, 0}
+static const struct member finish_members[] = {GRANT, OBJECT("result"), {"basis", read_basis, false, AT(basis), 0, 0}, TRANSFER};
 static const struct member fail_members[] = {
     GRANT, {"reason", read_failure, false, AT(why), 0, 0}, {"retry", read_boolean, false, AT(retry), 0, 0}, DELAY,
     ROLLED_BACK, PROGRESS, {"code", read_failure, false, AT(code), 0, 0}, {"payment", read_integer, false, AT(count), 1, PAYMENT_MAX},
+    TRANSFER,
 };
-static const struct member release_members[] = {GRANT, ROLLED_BACK, DELAY, {"reason", read_failure, false, AT(why), 0, 0}};
+static const struct member release_members[] = {GRANT, ROLLED_BACK, DELAY, {"reason", read_failure, false, AT(why), 0, 0}, TRANSFER};
 /* Who and why are only looked at: they travel with the rest in the payload. */
 static const struct member resolve_members[] = {
     {"actor", read_id, true, AT(payload), 0, 0},
@@ -475,9 +485,11 @@ static const struct member action_members[] = {ACTION};
 #define RESTART ACTION, {"start_over", read_boolean, false, AT(start_over), 0, 0}, {"fence", read_integer, false, AT(fence), 1, LEASE_FENCE_MAX}
 static const struct member retry_members[] = {
     RESTART, {"accept", read_acceptance, false, AT(code), 0, 0}, {"verdict", read_payment_verdict, false, AT(resolution), 0, 0},
+    TRANSFER,
 };
-static const struct member dismiss_members[] = {ACTION, {"what", read_dismissal, false, AT(code), 0, 0}};
-static const struct member close_members[] = {RESTART, {"close", read_closing, false, AT(code), 0, 0}};
+#define CAUSE {"cause", read_cause, false, AT(resolution), 0, 0}
+static const struct member dismiss_members[] = {ACTION, {"what", read_dismissal, false, AT(code), 0, 0}, CAUSE};
+static const struct member close_members[] = {RESTART, {"close", read_closing, false, AT(code), 0, 0}, CAUSE};
 static const struct member report_members[] = {
     HOLDER,
     {"code", read_report_code, false, AT(code), 0, 0},
@@ -708,12 +720,14 @@ static const struct member request_item[] = {
     {"serial", read_integer, false, ITEM_AT(serial), 1, LEASE_FENCE_MAX},
 };
 static const struct member plain_item[] = {ITEM};
+#define ITEM_TRANSFER {"transfer", read_object, false, ITEM_AT(transfer), 0, 0}
 static const struct member release_item[] = {
     ITEM,
     {"delay_ms", read_integer, false, ITEM_AT(delay_ms), 0, LEASE_DELAY_MS_MAX},
     {"reason", read_failure, false, ITEM_AT(why), 0, 0},
+    ITEM_TRANSFER,
 };
-static const struct member finish_item[] = {ITEM, {"result", read_object, false, ITEM_AT(payload), 0, 0}};
+static const struct member finish_item[] = {ITEM, {"result", read_object, false, ITEM_AT(payload), 0, 0}, ITEM_TRANSFER};
 static const struct member fail_item[] = {
     ITEM,
     {"reason", read_failure, false, ITEM_AT(why), 0, 0},
@@ -721,6 +735,7 @@ static const struct member fail_item[] = {
     {"code", read_failure, false, ITEM_AT(code), 0, 0},
     {"payment", read_integer, false, ITEM_AT(payment), 1, PAYMENT_MAX},
     {"delay_ms", read_integer, false, ITEM_AT(delay_ms), 0, LEASE_DELAY_MS_MAX},
+    ITEM_TRANSFER,
 };
 
 /* The other form of the commands that may name many items; an item's members are those of its command alone. */

@@ -897,13 +897,25 @@ CREATE TABLE lease.step (
 );
 CREATE UNIQUE INDEX step_allowed_once ON lease.step USING btree (kind, step, COALESCE(after, ''::text));
 
--- The transfers that were returned or paid by other means, for a restore of the application's database.
+-- A copy of each transfer's record, and its operators' decisions. They outlast its items, and a restore of the application's database.
 CREATE TABLE lease.transfer_payment (
   kind text COLLATE "C" NOT NULL,
   lease text COLLATE "C" NOT NULL,
   payment integer NOT NULL,
   is_paid_elsewhere boolean NOT NULL,
   is_disputed boolean NOT NULL DEFAULT false,
+  state text,   -- of its record; new before the first grant, and NULL in a row of schema 39
+  amount text,   -- what was sent or last tried; NULL if that is unknown
+  currency text,
+  key_number integer,
+  sendable_since timestamp with time zone,   -- the earliest time at which the bank may have got the present payment
+  difference text,   -- what is due less what was paid, as it was last listed
+  booked text,   -- the difference that an operator has dismissed as booked, or the word unknown
+  is_stopped boolean NOT NULL DEFAULT false,   -- an operator has cancelled or dismissed it, and has not taken that back
+  is_reopened boolean NOT NULL DEFAULT false,   -- an operator has reopened its item, and no Sender has ended it since
+  retried_after bigint,   -- the last fence before an operator asked for a payment
+  resolved_at timestamp with time zone,   -- when an operator last gave a verdict
+  upheld_payments integer[],   -- those whose notice of a return an operator has found to be wrong
   CONSTRAINT transfer_payment_pkey PRIMARY KEY (lease, kind)
 );
 
@@ -1121,7 +1133,8 @@ CREATE TYPE lease.input AS (
   verbatim boolean,
   serials bigint[],
   serial bigint,
-  known text[]
+  known text[],
+  transfer text
 );
 
 CREATE TYPE lease.named_link AS (

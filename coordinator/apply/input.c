@@ -143,6 +143,7 @@ static void put_data(struct buf *json, const struct command *command) {
     json_text_put_string(json, "why", command->why);
     json_text_put_string(json, "step", command->step);
     json_text_put_string(json, "verdict", command->resolution);
+    json_text_put_string(json, "transfer", command->transfer);
     json_text_put_string(json, "edit_id", command->edit_id);
     put_number(json, "park_ms", command->park_ms);
 }
@@ -168,6 +169,7 @@ static void put_item(struct buf *json, const struct command_item *item) {
     put_boolean(json, "retry", item->retry);
     json_text_put_string(json, "why", item->why);
     json_text_put_string(json, "code", item->code);
+    json_text_put_string(json, "transfer", item->transfer);
     put_number(json, "count", item->payment > 0 ? item->payment : COMMAND_ABSENT);
 }
 

@@ -48,6 +48,9 @@ BEGIN
          serials AS (
            DELETE FROM lease.item_serial s
             USING (SELECT g.lease FROM gone g UNION ALL SELECT m.lease FROM members m) n WHERE s.lease = n.lease AND s.kind = k.kind),
+         transfers AS (   -- Returns and operators' decisions stay, because a redo can come at any time.
+           DELETE FROM lease.transfer_payment t USING gone g
+            WHERE t.lease = g.lease AND t.kind = k.kind AND t.payment = 1 AND t.booked IS NULL AND NOT (t.is_stopped OR t.is_paid_elsewhere)),
          names AS (
            INSERT INTO lease.purged_name (kind, lease, fence, is_finished)
            SELECT k.kind, g.lease, coalesce(g.fence, lease.last_fence()), g.state = 'finished' AND g.fence IS NOT NULL FROM gone g

@@ -7,7 +7,7 @@ CREATE OR REPLACE VIEW lease.transfer_states (state, place, is_listed, is_dismis
   ('refused', 3, true, false),
   ('differs', 4, true, false),
   ('failed', 5, false, false),
-  ('waiting', 6, false, false),
+  ('waiting', 6, false, true),
   ('held', 7, false, true),
   ('withheld', 8, false, true),
   ('dropped', 9, false, true),
@@ -15,5 +15,19 @@ CREATE OR REPLACE VIEW lease.transfer_states (state, place, is_listed, is_dismis
 COMMENT ON VIEW lease.transfer_states IS
   'The states in which transfers are shown, and how a Sender ends an item with each. Internal.';
 GRANT SELECT ON lease.transfer_states TO lease_coordinator, lease_reader;
+
+CREATE OR REPLACE VIEW lease.record_states (state, bank) AS VALUES
+  ('undecided', 'maybe'),
+  ('returned', 'no'),
+  ('refused', 'no'),
+  ('held', 'no'),
+  ('sent', 'yes'),
+  ('disputed', 'maybe'),
+  ('unsent', 'no'),
+  ('begun', 'maybe'),
+  ('denied', 'no'),
+  ('confirmed', 'yes');
+COMMENT ON VIEW lease.record_states IS 'The states of a transfer''s record, and whether the bank has paid. Internal.';
+GRANT SELECT ON lease.record_states TO lease_coordinator, lease_reader;
 
 RESET ROLE;

@@ -7,12 +7,13 @@ SET LOCAL ROLE lease_owner;
 CREATE OR REPLACE VIEW lease.transfers AS
   SELECT l.kind, l.lease,
          CASE WHEN l.state = 'finished' THEN 'sent'
-              WHEN l.state = 'dead' AND (l.health).code IN ('withheld', 'held') THEN (l.health).code
+              WHEN l.state = 'dead' AND (l.health).code IN ('withheld', 'held', 'waiting') THEN (l.health).code
               WHEN l.state = 'cancelled' OR l.dismissed_at IS NOT NULL THEN 'dropped'
               WHEN l.state = 'dead' THEN coalesce((l.health).code, 'failed')
               WHEN l.payload ->> 'held' = 'true' AND (l.since IS NULL OR l.state = 'held') THEN 'held'
               ELSE 'waiting' END COLLATE "C" AS state,
-         coalesce(l.ended_at, l.since) AS since, l.payload ->> 'amount' <> '0' AS is_owed, l.payload ->> 'currency' AS currency
+         coalesce(l.ended_at, l.since) AS since, l.payload ->> 'amount' <> '0' AS is_owed,
+         coalesce(l.payload ->> 'currency', (SELECT p.currency FROM lease.transfer_payment p WHERE p.lease = l.lease AND p.kind = l.kind)) AS currency
     FROM lease.lease l WHERE l.payload ->> 'seal' IS NOT NULL AND l.payload ->> 'amount' IS NOT NULL;
 COMMENT ON VIEW lease.transfers IS 'The items that releases have enqueued. Select them by kind and by a range of names.';
 
@@ -46,7 +47,7 @@ BEGIN
   SELECT * INTO r FROM lease.releases x WHERE x.lease = p_lease AND x.kind = p_kind;
   IF r.last IS NOT NULL AND NOT r.may_be_purged AND NOT EXISTS (
        SELECT FROM lease.lease l WHERE l.lease = r.prefix || r.last AND l.kind = r.sends
-                                   AND (l.ended_at IS NULL OR l.ended_at >= r.began_at OR l.state = 'dead')) THEN
+                                   AND (l.ended_at IS NULL OR l.ended_at >= r.began_at OR l.state <> 'finished')) THEN
     RETURN 'waiting';
   END IF;
   is_closed := EXISTS (SELECT FROM lease.period_history h WHERE h.lease = substr(left(r.prefix, -1), length(p_kind) + 2)
@@ -56,11 +57,11 @@ BEGIN
       SELECT CASE WHEN v_state = 'dead' THEN (l.health).code
                   WHEN l.payload ->> 'held' = 'true' AND (l.since IS NULL OR l.state = 'held') THEN 'held' END
         FROM lease.lease l WHERE l.state = v_state AND l.kind = r.sends AND l.lease >= r.prefix AND l.lease < r.prefix_end
-                             AND (l.dismissed_at IS NULL OR (l.health).code IN ('withheld', 'held') AND NOT is_closed)
+                             AND (l.dismissed_at IS NULL OR (l.health).code IN ('withheld', 'held', 'waiting') AND NOT is_closed)
        ORDER BY l.state, l.kind, l.lease
     LOOP
       IF v_code IS DISTINCT FROM 'held' THEN
-        RETURN CASE WHEN v_state = 'dead' AND v_code IS DISTINCT FROM 'withheld' THEN 'dead' ELSE 'waiting' END;
+        RETURN CASE WHEN v_state = 'dead' AND coalesce(v_code, '') NOT IN ('withheld', 'waiting') THEN 'dead' ELSE 'waiting' END;
       END IF;
       is_held := true;
     END LOOP;
@@ -88,10 +89,11 @@ COMMENT ON VIEW lease.transfer_counts IS 'How the transfers of each released per
 CREATE OR REPLACE VIEW lease.dead_transfers AS
   SELECT l.kind, l.lease, (l.health).code, l.ended_at AS since,
          (SELECT p.payment - 1 FROM lease.transfer_payment p WHERE p.lease = l.lease AND p.kind = l.kind AND p.is_disputed) AS disputed_payment,
-         -- The payload may be from before a redo, so only the worker's reason is certain.
-         CASE WHEN l.payload ->> 'amount' LIKE '-%'
+         -- A Sender of an earlier release reports no amount, so only its reason is certain.
+         CASE WHEN coalesce((SELECT p.amount FROM lease.transfer_payment p WHERE p.lease = l.lease AND p.kind = l.kind), l.payload ->> 'amount') LIKE '-%'
               THEN (SELECT lease.finding_in(e.error) = 'amount_negative' FROM lease.errors e
-                     WHERE e.lease = l.lease AND e.kind = l.kind ORDER BY e.number DESC LIMIT 1) END IS TRUE AS is_negative
+                     WHERE e.lease = l.lease AND e.kind = l.kind ORDER BY e.number DESC LIMIT 1) END IS TRUE AS is_negative,
+         (SELECT p.is_stopped FROM lease.transfer_payment p WHERE p.lease = l.lease AND p.kind = l.kind) IS TRUE AS is_stopped
     FROM lease.lease l
    WHERE l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NOT NULL;
 COMMENT ON VIEW lease.dead_transfers IS 'The transfers that wait for an operator: refused, returned, undecided, or sent with an amount that differs.';
@@ -118,29 +120,34 @@ CREATE OR REPLACE VIEW lease.release_problems AS
    WHERE l.what <> 'held' AND coalesce(d.code, k.problem) IS NOT NULL;
 COMMENT ON VIEW lease.release_problems IS 'The released periods whose transfers do not get through, each with one cause.';
 
--- For `leasectl outbox restored`: those of the items, a JSON array, that are transfers. It shows amounts, so lease_reader may
--- not call it. `state` is what the record must say. Release 0.6.0 marked a payment by hand only in the reason of its retry.
+CREATE OR REPLACE VIEW lease.resolved_transfers AS
+  SELECT p.kind, p.lease, p.resolved_at FROM lease.transfer_payment p WHERE p.resolved_at IS NOT NULL;
+COMMENT ON VIEW lease.resolved_transfers IS 'The transfers on which an operator has given a verdict. Internal.';
+
+-- For `leasectl outbox restored`: what is remembered of those of the items, a JSON array, that are transfers. It shows amounts,
+-- so lease_reader may not call it. `state` is what the record must say: only the bank has the receipt of a payment, so that is
+-- `begun`. An unknown amount is 0. An item of a bundle has the bundle's grant.
 DROP FUNCTION IF EXISTS lease.transfer_amounts(text, json);
 CREATE FUNCTION lease.transfer_amounts(p_kind text, p_keys json)
-RETURNS TABLE (lease text, amount text, is_paid_elsewhere boolean, state text, currency text, payment int, seal text)
+RETURNS TABLE (lease text, amount text, is_paid_elsewhere boolean, state text, currency text, payment int, seal text,
+               key_number int, is_new boolean, is_paid boolean, is_listed boolean, upheld_payments int[], last_due text, last_seal text)
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-  SELECT k.key, p.payload ->> 'amount', e.is_paid,
-         CASE WHEN e.is_paid THEN 'confirmed' WHEN t.is_disputed THEN 'disputed'
-              ELSE coalesce((SELECT CASE WHEN l.since IS NULL AND l.payload ->> 'held' = 'true' THEN 'held'
-                                         WHEN l.state = 'dead' AND (l.health).code IN ('returned', 'held') THEN (l.health).code
-                                         WHEN l.state = 'dead' AND (l.health).code = 'dropped' THEN 'unsent' END
-                               FROM lease.lease l WHERE l.lease = k.key AND l.kind = p_kind), 'begun') END,
-         p.payload ->> 'currency', coalesce(t.payment, 1), p.payload ->> 'seal'
+  SELECT k.key, coalesce(t.amount, '0'), t.is_paid_elsewhere,
+         CASE WHEN t.is_paid_elsewhere AND (t.amount IS NOT NULL AND t.state IN ('sent', 'confirmed') OR t.payment > 1) THEN 'confirmed'
+              WHEN t.state IN ('sent', 'confirmed', 'undecided') THEN 'begun'
+              WHEN t.state = 'new' THEN 'unsent' ELSE t.state END,
+         t.currency, t.payment, p.payload ->> 'seal', t.key_number, t.state = 'new', t.state IN ('sent', 'confirmed'),
+         l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NOT NULL, t.upheld_payments, p.payload ->> 'amount',
+         (SELECT s.seal FROM lease.seals_of_transfer(k.key) s ORDER BY s.number DESC LIMIT 1)
     FROM json_array_elements_text(p_keys) k (key) CROSS JOIN lease.read_payload(p_kind, k.key) p
-    LEFT JOIN lease.transfer_payment t ON t.lease = k.key AND t.kind = p_kind
-   CROSS JOIN LATERAL (SELECT coalesce(t.is_paid_elsewhere, EXISTS (
-           SELECT FROM lease.journal j WHERE j.subject = k.key AND j.kind = p_kind
-              AND CASE WHEN j.event = 'retried' THEN starts_with(j.payload::json ->> 'reason', 'transfer resolve --paid-elsewhere: ') END))) e (is_paid)
-   WHERE p.payload ->> 'seal' IS NOT NULL AND (p.payload ->> 'amount' <> '0' OR t.payment > 1)
+    LEFT JOIN lease.bundled_item b ON b.lease = k.key AND b.kind = p_kind
+    JOIN lease.lease l ON l.lease = coalesce(b.bundle, k.key) AND l.kind = p_kind
+   CROSS JOIN lease.read_transfer(json_populate_record(l, json_build_object('lease', k.key, 'payload', p.payload))) t
+   WHERE p.payload ->> 'seal' IS NOT NULL AND p.payload ->> 'amount' IS NOT NULL
 $$;
 
 GRANT EXECUTE ON FUNCTION lease.transfers_left TO lease_coordinator, lease_reader;
 GRANT EXECUTE ON FUNCTION lease.transfer_amounts TO lease_operator;
-GRANT SELECT ON lease.transfers, lease.releases, lease.transfer_counts, lease.dead_transfers, lease.unsent_periods, lease.release_problems
-  TO lease_coordinator, lease_reader;
+GRANT SELECT ON lease.transfers, lease.releases, lease.transfer_counts, lease.dead_transfers, lease.unsent_periods, lease.release_problems,
+  lease.resolved_transfers TO lease_coordinator, lease_reader;
 RESET ROLE;

@@ -74,6 +74,7 @@ def write_sql() -> str:
         f"{str(state.get('item') == 'dismissed').lower()})"
         for place, (name, state) in enumerate(SHOWN.items(), 1)
     )
+    stored = ",\n".join(f"  ('{name}', '{state['bank']}')" for name, state in STATES.items() if "is_stored" in state)
     return f"""-- {NOTICE}
 SET LOCAL ROLE lease_owner;
 
@@ -82,6 +83,11 @@ CREATE OR REPLACE VIEW lease.transfer_states (state, place, is_listed, is_dismis
 COMMENT ON VIEW lease.transfer_states IS
   'The states in which transfers are shown, and how a Sender ends an item with each. Internal.';
 GRANT SELECT ON lease.transfer_states TO lease_coordinator, lease_reader;
+
+CREATE OR REPLACE VIEW lease.record_states (state, bank) AS VALUES
+{stored};
+COMMENT ON VIEW lease.record_states IS 'The states of a transfer''s record, and whether the bank has paid. Internal.';
+GRANT SELECT ON lease.record_states TO lease_coordinator, lease_reader;
 
 RESET ROLE;
 """

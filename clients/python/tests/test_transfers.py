@@ -1,5 +1,7 @@
 """Every row of transfers.txt, and what a Sender has committed when it calls the bank."""
 
+import datetime
+
 import pytest
 from payroll import JUNE, KIND
 
@@ -11,10 +13,11 @@ from rule_tables import rows
 RUN = f"{KIND}/pay/{JUNE}"
 REFERENCE = f"{RUN}/ann"
 ERRORS = {"refused": leasehold.TransferRefused, "unavailable": leasehold.BankUnavailable, "error": OSError}
+ERRORS["closed"] = leasehold.BankUnavailable("outside business hours", new_key=True)
 HOLD_ERRORS = {"cancelled": leasehold.TransferCancelled, "unsure": OSError}
 
 
-def store_record(payroll, record, fence=0):
+def store_record(payroll, record, fence=1):
     transfer_rules.store_record(payroll.query, "leasehold_test_", payroll.stored(RUN), "ann", record, fence)
 
 
@@ -58,16 +61,18 @@ def test_transfer(payroll, row):
     payroll.release()
     if due == "redone":
         payroll.edit_record("state = 'mixed'")
+    payroll.kit.forward("transfers")
+    lease = payroll.kit._coordinator.records["transfers", REFERENCE]
+    lease._remembered = transfer_rules.remembered_of(record)
     if due == "unsent":
-        payroll.kit.forward("transfers")
         payroll.kit._outboxes._sent.clear()
     if record != "-":
         store_record(payroll, record)
     payroll.send(**options_of(found, answer, calls))
 
     calls += [what for (what,) in payroll.query("SELECT period FROM statement ORDER BY 1 DESC")]
-    after = transfer_rules.describe(payroll.query("SELECT state, amount, payment FROM leasehold_test_transfer"), amount)
-    lease = payroll.kit.lease("transfers", REFERENCE)
+    stored = payroll.query("SELECT state, amount, payment, key_number FROM leasehold_test_transfer")
+    after = transfer_rules.describe(stored, amount, answer)
     ending = " ".join(filter(None, [lease.state.replace("ready", "later"), lease._code]))
     assert [" ".join(calls) or "-", after, ending] == row[4:]
 
@@ -149,6 +154,28 @@ def test_notice_that_is_repeated__does_not_reopen_the_second_payment(payroll):
     assert [one.reference for one in payroll.bank] == [REFERENCE, f"{REFERENCE}/payment-2"]
     payroll.notice(REFERENCE, "r-2")  # whose reference the application has made from the period and the payee
     assert (attempt(), booked) == ("dead", [(REFERENCE, "closed"), (f"{REFERENCE}/payment-2", "")])
+
+
+@pytest.mark.parametrize("reference", [None, "3f2a9c"])
+def test_notice_without_the_whole_reference__finds_the_one_payment_with_its_id(payroll, reference):
+    payroll.seal("ann 70; bo 1; cy 1")
+    payroll.release()
+    payroll.send(lambda one: f"r-{one.amount}")
+    with pytest.raises(ValueError, match="several payments"):
+        payroll.notice(reference, "r-1")
+    for _ in range(2):
+        payroll.notice(reference, "r-70")
+        payroll.send()
+        assert sorted(record_of(payroll)) == [["returned", "70"], ["sent", "1"], ["sent", "1"]]
+
+
+def test_find__is_told_when_the_lost_request_may_have_left(payroll):
+    times = []
+    payroll.seal("ann 70")
+    payroll.release()
+    store_record(payroll, "begun old")
+    payroll.send(find=lambda one: times.append(one.earliest_send))
+    assert (datetime.datetime.now(datetime.timezone.utc) - times[0]) // datetime.timedelta(hours=1) == 12
 
 
 def test_notice_with_another_id__lets_no_retry_pay(payroll):

@@ -1,6 +1,7 @@
 /* See transfer_record.h. */
 #include "coordinator/cli/appdb/transfer_record.h"
 
+#include "common/json_text.h"
 #include "common/log.h"
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/report/embedded.h"
@@ -44,15 +45,16 @@ static bool query_any_age(struct app_db *db, const char *name, const char *const
     for (at = embedded_query(name); strstr(at, NEWER) != NULL; at = strstr(at, "*/") + strlen("*/"))
         buf_append(&sql, at, (size_t)(strstr(at, NEWER) - at));
     buf_append_text(&sql, at);
-    is_ok = older_count > 0 && app_job_query(db, buf_text(&sql), parameters, older_count, reader, error);
+    is_ok = app_job_query(db, buf_text(&sql), parameters, older_count, reader, error);
     buf_release(&sql);
     return is_ok;
 }
 
 static void keep_row(void *context, const struct app_row *row) {
     struct transfer_record *record = context;
-    struct buf *const texts[] = {&record->state, &record->amount,  &record->due,     &record->receipt, &record->detail,
-                                 &record->seal,  &record->verdict, &record->payment, &record->currency};
+    struct buf *const texts[] = {&record->state,   &record->amount,  &record->due,        &record->receipt,
+                                 &record->detail,  &record->seal,    &record->key_number, &record->verdict,
+                                 &record->payment, &record->currency};
     record->is_outdated = row->count < sizeof texts / sizeof *texts;
     for (size_t i = 0; i < row->count; i++)
         buf_append_text(texts[i], row->values[i] != NULL ? row->values[i] : "");
@@ -77,9 +79,41 @@ void transfer_record_release(struct transfer_record *record) {
     buf_release(&record->receipt);
     buf_release(&record->detail);
     buf_release(&record->seal);
+    buf_release(&record->key_number);
     buf_release(&record->verdict);
     buf_release(&record->payment);
     buf_release(&record->currency);
+}
+
+bool transfer_record_is(const struct transfer_record *record, const char *state) {
+    return strcmp(buf_text(&record->state), state) == 0;
+}
+
+long transfer_record_get_payment(const struct transfer_record *record) {
+    return record->payment.size > 0 ? strtol(record->payment.data, NULL, 10) : 1;
+}
+
+static void put_unless_empty(struct buf *json, const char *name, const struct buf *text) {
+    json_text_put_string(json, name, text->size > 0 ? text->data : NULL);
+}
+
+static void append_payload(const struct transfer_record *record, struct buf *json) {
+    bool is_due = strpbrk(buf_text(&record->due), "123456789") != NULL;
+    buf_append_byte(json, '{');
+    json_text_put_string(json, "amount", is_due ? buf_text(&record->due) : "0");
+    json_text_put_string(json, "seal", buf_text(&record->seal));
+    put_unless_empty(json, "currency", &record->currency);
+    buf_append_byte(json, '}');
+}
+
+void transfer_record_append_report(const struct transfer_record *record, struct buf *json) {
+    buf_appendf(json, "{\"payment\":%ld", transfer_record_get_payment(record));
+    put_unless_empty(json, "state", &record->state);
+    put_unless_empty(json, "amount", &record->amount);
+    put_unless_empty(json, "currency", &record->currency);
+    json_text_put_string(json, "verdict",
+                         transfer_record_is_paid_elsewhere(record) ? "paid_elsewhere" : buf_text(&record->verdict));
+    buf_append_byte(json, '}');
 }
 
 static void keep_prefix(void *prefix, const struct app_row *row) {
@@ -111,15 +145,15 @@ bool transfer_record_list(struct app_db *db, const char *kind, const char *lease
     return is_ok;
 }
 
-bool transfer_record_resolve(struct app_db *db, const char *reference, const char *state, const char *receipt,
-                             const char *who, struct error *error) {
+bool transfer_record_resolve(struct app_db *db, const char *reference, const struct transfer_record *record,
+                             const struct transfer_answer *answer, struct error *error) {
     struct buf run = BUF_INIT;
     const char *payee = NULL;
-    bool is_ok = split(reference, &run, &payee, error) &&
-                 query_any_age(db, "transfer_resolve",
-                               (const char *const[]){buf_text(&run), payee, state, receipt, who,
-                                                     strcmp(state, "denied") == 0 ? "not_sent" : "sent"},
-                               6, 5, NULL, error);
+    bool is_ok = split(reference, &run, &payee, error);
+    const char *const values[] = {buf_text(&run),           payee,          answer->state,
+                                  answer->receipt,          answer->who,    answer->amount,
+                                  buf_text(&record->state), answer->verdict};
+    is_ok = is_ok && query_any_age(db, "transfer_resolve", values, 8, 7, NULL, error);
     buf_release(&run);
     return is_ok;
 }
@@ -156,76 +190,119 @@ bool transfer_record_is_paid_elsewhere(const struct transfer_record *record) {
             (record->verdict.size == 0 && strcmp(buf_text(&record->detail), "paid elsewhere") == 0));
 }
 
-bool transfer_record_return(struct app_db *db, const struct transfer_notice *notice, struct error *error) {
+bool transfer_record_add_notice(struct app_db *db, const struct transfer_notice *notice, struct error *error) {
     struct buf run = BUF_INIT;
     const char *payee = NULL;
     bool is_mysql = app_db_dialect(db) == APP_MYSQL, is_ok = split(notice->reference, &run, &payee, error);
     const char *const values[] = {buf_text(&run), payee,       notice->payment, notice->receipt,
                                   notice->reason, notice->who, notice->sequel};
-    is_ok =
-        is_ok &&
-        app_job_query(db, embedded_query(is_mysql ? "transfer_notice_mysql" : "transfer_notice"), values, 7, NULL,
-                      error) &&
-        app_job_query(db, embedded_query("transfer_noticed"), values, 2, NULL, error) &&
-        app_db_query(db, is_mysql ? "CALL leasehold_enqueue($1, $2, $3, 0)" : "SELECT lease_outbox.enqueue($1, $2, $3)",
-                     (const char *const[]){notice->kind, notice->reference, notice->payload}, 3, NULL, error);
+    is_ok = is_ok &&
+            app_job_query(db, embedded_query(is_mysql ? "transfer_notice_mysql" : "transfer_notice"), values, 7, NULL,
+                          error) &&
+            app_job_query(db, embedded_query("transfer_noticed"), values, 2, NULL, error);
     buf_release(&run);
     return is_ok;
 }
 
-/* A dump may be older than the table. A login that may not create one can still use it. */
-static bool require_table(struct app_db *db, struct error *error) {
-    struct buf sql = BUF_INIT;
-    buf_appendf(&sql, "%s%s", embedded_query("transfer_table"),
+bool transfer_record_uphold(struct app_db *db, const char *reference, long payment, struct error *error) {
+    const struct transfer_notice notice = {.reference = reference,
+                                           .payment = LOG_N(payment),
+                                           .receipt = "~upheld",
+                                           .reason = "the payee has kept this payment",
+                                           .sequel = "sent"};
+    return transfer_record_add_notice(db, &notice, error);
+}
+
+/* A payee whom only a lost redo has paid is due 0, so that a Sender lists the payment. */
+static bool require_due(struct app_db *db, const char *reference, const struct transfer_record *record,
+                        struct error *error) {
+    struct buf run = BUF_INIT;
+    const char *payee = NULL;
+    bool is_ok = record->due.size > 0 ||
+                 (split(reference, &run, &payee, error) &&
+                  app_job_query(db, embedded_query("transfer_due_nothing"),
+                                (const char *const[]){buf_text(&run), payee, buf_text(&record->seal)}, 3, NULL, error));
+    buf_release(&run);
+    return is_ok;
+}
+
+bool transfer_record_enqueue(struct app_db *db, const char *kind, const char *reference,
+                             const struct transfer_record *record, struct error *error) {
+    const char *sql = app_db_dialect(db) == APP_MYSQL ? "CALL leasehold_enqueue($1, $2, $3, 0)"
+                                                      : "SELECT lease_outbox.enqueue($1, $2, $3)";
+    struct buf payload = BUF_INIT;
+    append_payload(record, &payload);
+    bool is_ok = require_due(db, reference, record, error) &&
+                 app_db_query(db, sql, (const char *const[]){kind, reference, buf_text(&payload)}, 3, NULL, error);
+    buf_release(&payload);
+    return is_ok;
+}
+
+/* ---- after a restore, or in a new installation ---- */
+
+/* A login that may not create a table can still use one. */
+static bool require_table(struct app_db *db, const char *name, const char *query, struct error *error) {
+    struct buf look = BUF_INIT, create = BUF_INIT;
+    buf_appendf(&look, "SELECT 1 FROM %s LIMIT 0", name);
+    buf_appendf(&create, "%s%s", embedded_query(query),
                 app_db_dialect(db) == APP_MYSQL ? "ENGINE = InnoDB COLLATE = utf8mb4_bin" : "");
-    bool is_ok = app_job_query(db, "SELECT 1 FROM leasehold_transfer LIMIT 0", NULL, 0, NULL, error) ||
-                 (strcmp(error->code, "42P01") == 0 && app_job_query(db, buf_text(&sql), NULL, 0, NULL, error));
-    buf_release(&sql);
-    return is_ok || error_prefix(error, "the table leasehold_transfer cannot be used");
+    bool is_ok = app_job_query(db, buf_text(&look), NULL, 0, NULL, error) ||
+                 (strcmp(error->code, "42P01") == 0 && app_job_query(db, buf_text(&create), NULL, 0, NULL, error));
+    buf_release(&look);
+    buf_release(&create);
+    return is_ok || error_prefix(error, "the table %s cannot be used", name);
 }
 
-/* Each payment before the present one was returned. A Sender books those that the restored record lacks. */
-static bool restore_returns(struct app_db *db, const char *kind, const struct db_result *transfers, size_t row,
-                            struct error *error) {
-    long present = strtol(db_text(transfers, row, RESTORED_PAYMENT, NULL), NULL, 10);
-    for (long payment = 1; payment < present; payment++) {
-        const struct transfer_notice notice = {
-            .kind = kind,
-            .reference = db_text(transfers, row, RESTORED_NAME, NULL),
-            .payload = db_text(transfers, row, RESTORED_PAYLOAD, NULL),
-            .payment = LOG_N(payment),
-            .receipt = "",
-            .reason = "a restore has lost the reason",
-            .who = "leasectl outbox restored",
-            .sequel = payment + 1 < present ? "begun" : db_text(transfers, row, RESTORED_STATE, NULL)};
-        if (!transfer_record_return(db, &notice, error))
-            return false;
+bool transfer_record_require_tables(struct app_db *db, struct error *error) {
+    return require_table(db, "leasehold_transfer", "transfer_table", error) &&
+           require_table(db, "leasehold_due", "due_table", error);
+}
+
+bool transfer_record_append_row(const char *reference, const struct transfer_record *record, const char *sends,
+                                struct buf *rows, struct error *error) {
+    struct buf run = BUF_INIT;
+    const char *payee = "";
+    bool is_ok = split(reference, &run, &payee, error);
+    const char *const values[] = {buf_text(&run),
+                                  payee,
+                                  buf_text(&record->state),
+                                  buf_text(&record->amount),
+                                  record->key_number.size > 0 ? record->key_number.data : "0",
+                                  sends,
+                                  buf_text(&record->detail),
+                                  buf_text(&record->currency),
+                                  buf_text(&record->verdict)};
+    buf_append_byte(rows, rows->size == 0 ? '[' : ',');
+    for (size_t i = 0; i < sizeof values / sizeof *values; i++) {
+        buf_append_byte(rows, i == 0 ? '[' : ',');
+        buf_json_string(rows, values[i], strlen(values[i]));
     }
-    return true;
+    buf_append_byte(rows, ']');
+    buf_release(&run);
+    return is_ok;
 }
 
-bool transfer_record_restore(struct app_db *db, const char *kind, const struct db_result *transfers,
-                             struct error *error) {
+bool transfer_record_write_rows(struct app_db *db, struct buf *rows, struct error *error) {
     const char *name = app_db_dialect(db) == APP_MYSQL ? "transfer_mark_mysql" : "transfer_mark";
-    struct buf rows = BUF_INIT;
-    bool needs_newer = false;
-    buf_append_byte(&rows, '[');
-    for (size_t row = 0; row < db_rows(transfers); row++) {
-        buf_append_text(&rows, row > 0 ? ",[" : "[");
-        for (size_t column = RESTORED_RUN; column <= RESTORED_CURRENCY; column++) {
-            const char *text = db_text(transfers, row, column, NULL);
-            buf_json_string(&rows, text, strlen(text));
-            buf_append_byte(&rows, column < RESTORED_CURRENCY ? ',' : ']');
-        }
-        needs_newer |= *db_text(transfers, row, RESTORED_CURRENCY, NULL) != '\0' ||
-                       strcmp(db_text(transfers, row, RESTORED_PAYMENT, NULL), "1") != 0;
-    }
-    buf_append_byte(&rows, ']');
-    bool is_ok = db_rows(transfers) == 0 ||
-                 (require_table(db, error) &&
-                  query_any_age(db, name, (const char *const[]){buf_text(&rows)}, 1, !needs_newer, NULL, error));
-    for (size_t row = 0; is_ok && row < db_rows(transfers); row++)
-        is_ok = restore_returns(db, kind, transfers, row, error);
-    buf_release(&rows);
-    return is_ok || (needs_newer && error_prefix(error, "if the dump has older tables, run 'leasectl apply' first"));
+    if (rows->size == 0)
+        return true;
+    buf_append_byte(rows, ']');
+    return query_any_age(db, name, (const char *const[]){buf_text(rows)}, 1, 1, NULL, error);
+}
+
+bool transfer_record_doubt_all(struct app_db *db, int64_t since_us, struct error *error) {
+    const char *const values[] = {
+        TRANSFER_SENDS_MAX, "a restore has lost its record, and an earlier installation may have sent or stopped it",
+        LOG_N(since_us / 1000000)};
+    return app_job_query(db, embedded_query("transfer_add_records"), NULL, 0, NULL, error) &&
+           query_any_age(db, "transfer_doubt_recorded", values, 3, 2, NULL, error);
+}
+
+bool transfer_record_keep_stops(struct app_db *db, struct error *error) {
+    const char *stops = app_db_dialect(db) == APP_MYSQL ? "transfer_keep_stops_mysql" : "transfer_keep_stops";
+    const char *detail = "it was stopped or withheld before Leasehold was installed anew", *sends = TRANSFER_SENDS_MAX;
+    bool is_ok = app_job_query(db, embedded_query("transfer_add_records"), NULL, 0, NULL, error) &&
+                 app_job_query(db, embedded_query(stops), &detail, 1, NULL, error) &&
+                 app_job_query(db, embedded_query("transfer_keep_refusals"), &sends, 1, NULL, error);
+    return is_ok || strcmp(error->code, "42P01") == 0; /* The application sends no transfers. */
 }

@@ -4,9 +4,13 @@
 
 #include "coordinator/cli/appdb/app_db.h"
 
+/* A Sender repeats no request after this many sends under one key. It still asks the bank, and then a person decides.
+ */
+#define TRANSFER_SENDS_MAX "25"
+
 /* What is known of one transfer. A text is empty if there is none, as the last three are in a table of 0.6.0. */
 struct transfer_record {
-    struct buf state, amount, due, receipt, detail, seal, verdict, payment, currency;
+    struct buf state, amount, due, receipt, detail, seal, key_number, verdict, payment, currency;
     bool is_outdated;
 };
 
@@ -14,15 +18,24 @@ struct transfer_record {
 bool transfer_record_read(struct app_db *db, const char *reference, struct transfer_record *record, struct error *error)
     MUST_USE;
 void transfer_record_release(struct transfer_record *record);
+bool transfer_record_is(const struct transfer_record *record, const char *state);
+/* The number of its present payment. */
+long transfer_record_get_payment(const struct transfer_record *record);
+/* Appends the `transfer` of a message to the coordinator. */
+void transfer_record_append_report(const struct transfer_record *record, struct buf *json);
 
 /* Gives the rows of transfer_list.sql for a release's period, whose `kind` may be empty. Before the first, `ret_prefix`
  * gets what precedes the payee in a transfer's id. There are none if the job's record has no such release. */
 bool transfer_record_list(struct app_db *db, const char *kind, const char *lease, const char *state,
                           struct buf *ret_prefix, const struct app_reader *reader, struct error *error) MUST_USE;
 
-/* Stores an operator's verdict, if the transfer is undecided. `state` is its new one, and `receipt` may be NULL. */
-bool transfer_record_resolve(struct app_db *db, const char *reference, const char *state, const char *receipt,
-                             const char *who, struct error *error) MUST_USE;
+/* An operator's answer to whether the bank has made a transfer. `receipt` may be NULL. */
+struct transfer_answer {
+    const char *state, *verdict, *amount, *receipt, *who;
+};
+/* Stores it, unless the record has changed since it was read. */
+bool transfer_record_resolve(struct app_db *db, const char *reference, const struct transfer_record *record,
+                             const struct transfer_answer *answer, struct error *error) MUST_USE;
 
 /* Stores whether the bank has returned the last payment, if the transfer is disputed. */
 bool transfer_record_end_dispute(struct app_db *db, const char *reference, bool is_returned, const char *who,
@@ -36,28 +49,28 @@ bool transfer_record_is_paid_elsewhere(const struct transfer_record *record);
 
 /* That the bank has returned a payment. */
 struct transfer_notice {
-    const char *kind, *reference;
-    const char *payload; /* of its item */
-    const char *payment, *receipt, *reason, *who;
+    const char *reference, *payment, *receipt, *reason, *who;
     const char *sequel; /* the state of the next payment */
 };
-/* Stores it, and enqueues the transfer so that a Sender books it. It can be repeated. */
-bool transfer_record_return(struct app_db *db, const struct transfer_notice *notice, struct error *error) MUST_USE;
+/* These two store a notice, or that the notice of a payment's return was wrong. They can be repeated. */
+bool transfer_record_add_notice(struct app_db *db, const struct transfer_notice *notice, struct error *error) MUST_USE;
+bool transfer_record_uphold(struct app_db *db, const char *reference, long payment, struct error *error) MUST_USE;
 
-/* The columns of transfer_amounts.sql. */
-enum {
-    RESTORED_RUN,
-    RESTORED_PAYEE,
-    RESTORED_AMOUNT,
-    RESTORED_STATE,
-    RESTORED_CURRENCY,
-    RESTORED_PAYMENT,
-    RESTORED_NAME,
-    RESTORED_PAYLOAD
-};
+/* Lets a Sender look at the transfer. Its period must have been released in this database. */
+bool transfer_record_enqueue(struct app_db *db, const char *kind, const char *reference,
+                             const struct transfer_record *record, struct error *error) MUST_USE;
 
-/* Records that each may have been paid, unless that is known, and which of its payments were returned. */
-bool transfer_record_restore(struct app_db *db, const char *kind, const struct db_result *transfers,
-                             struct error *error) MUST_USE;
+/* ---- after a restore, or in a new installation ---- */
+
+/* Creates the tables if a dump is older than they are. */
+bool transfer_record_require_tables(struct app_db *db, struct error *error) MUST_USE;
+/* Adds the record to a list that starts empty, and writes the list. */
+bool transfer_record_append_row(const char *reference, const struct transfer_record *record, const char *sends,
+                                struct buf *rows, struct error *error) MUST_USE;
+bool transfer_record_write_rows(struct app_db *db, struct buf *rows, struct error *error) MUST_USE;
+/* Records that each unpaid transfer may have been sent since then, and must not be sent without an operator. */
+bool transfer_record_doubt_all(struct app_db *db, int64_t since_us, struct error *error) MUST_USE;
+/* Leaves to an operator each transfer that an operator of the earlier installation may have stopped. */
+bool transfer_record_keep_stops(struct app_db *db, struct error *error) MUST_USE;
 
 #endif

@@ -1,13 +1,10 @@
 /* leasectl adopt: lets this installation serve an application's database that another has served. */
 #include "common/log.h"
 #include "coordinator/cli/appdb/app_fences.h"
-#include "coordinator/cli/appdb/app_job.h"
+#include "coordinator/cli/appdb/transfer_record.h"
 #include "coordinator/cli/apply/adoption.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/messages/word.h"
-#include "coordinator/report/embedded.h"
-
-#include <string.h>
 
 struct adopt {
     struct cli *cli;
@@ -17,11 +14,6 @@ struct adopt {
     const char *actor, *reason;
     struct error error;
 };
-
-static bool keep_refusals(struct adopt *adopt) {
-    return app_job_query(adopt->db, embedded_query("transfer_keep_refusals"), NULL, 0, NULL, &adopt->error) ||
-           strcmp(adopt->error.code, "42P01") == 0;
-}
 
 static bool record(struct adopt *adopt, const char *generations) {
     struct db_params params;
@@ -37,7 +29,8 @@ static bool record(struct adopt *adopt, const char *generations) {
     if (is_ok)
         cli_note(adopt->cli,
                  "adopted: new fences start above %s. Jobs go on at their next call. Pauses and cancelled periods of "
-                 "the other installation are not known here",
+                 "the other installation are not known here. Back up the application's database now, because this "
+                 "installation cannot tell what was sent after an older backup",
                  db_text(floor, 0, 0, NULL));
     db_result_free(floor);
     db_params_release(&params);
@@ -61,7 +54,8 @@ static enum cli_exit take_over(struct adopt *adopt) {
                         "installation has only just stopped, try again in a minute",
                         "nothing was changed, because another installation is still %s",
                         has_pin ? "running a job in this database" : "forwarding this database's outbox");
-    bool is_ready = keep_refusals(adopt) && app_fences_append_generations(adopt->db, &generations, &adopt->error);
+    bool is_ready = transfer_record_keep_stops(adopt->db, &adopt->error) &&
+                    app_fences_append_generations(adopt->db, &generations, &adopt->error);
     enum cli_exit code = !is_ready                               ? app_db_fail(cli, &adopt->error)
                          : record(adopt, buf_text(&generations)) ? CLI_YES
                                                                  : cli_fail_with(cli, &adopt->error);
@@ -92,7 +86,7 @@ const struct cli_command command_adopt = {
     .help =
         "A new installation begins with fence 1, below those that the application's database remembers, so its\n"
         "jobs and transfers stop. This raises the fences above those, and the journal records the actor and the\n"
-        "reason. What is paid stays paid, and a refused transfer stays refused. It changes nothing if that is\n"
+        "reason. What is paid stays paid, and a refused or stopped transfer stays so. It changes nothing if that is\n"
         "not needed, or while the other installation still works in the database. The outbox of a copy stays held.\n"
         "Needs the role lease_coordinator, and in --app-database the login that owns the tables.\n",
     .examples = "$ leasectl adopt --app-database mysql://owner@db/shop --actor ann --reason 'installed anew'\n"

@@ -255,6 +255,7 @@ const struct cli_command command_cancel = {
             "claimed meanwhile; pause the kind first to avoid that. --state held selects running work instead.\n"
             "With --app-database, a run's pin there is revoked first, so that it can no longer commit. Without\n"
             "it, the holder can commit in its own database until its next renewal, within a third of the TTL.\n"
+            "By name, it also stops a held transfer. A transfer stays stopped through redos and restores, until a retry.\n"
             "\n" FILTER_HELP,
     .examples = "$ leasectl cancel cleanup/file-18 --actor ann --reason 'legal hold'\n"
                 "  cancels one item\n"
@@ -272,7 +273,7 @@ const struct cli_command command_dismiss = {
     .help = "The lease keeps its state, but leaves 'leasectl stuck' and the alerts, and a retry with --kind skips it.\n"
             "By name, it also dismisses unfinished work, a refused start and the report on a period.\n"
             "A run's next failure is reported again. --kind selects dead and failed leases; --state free selects\n"
-            "runs that may be tried again.\n"
+            "runs that may be tried again. A dismissed transfer is not sent until you retry it by name.\n"
             "\n" FILTER_HELP,
     .examples = "$ leasectl dismiss cleanup/file-18 --actor ann --reason 'deleted by hand'\n"
                 "  accepts that the item is dead\n",

@@ -268,6 +268,17 @@ static void explain_out_of_step(struct cli *cli, const char *state) {
         cli_note(cli, "nothing was changed: the lease is already %s and has no holder", state);
 }
 
+/* Returns false unless the reason is that of a transfer's cancel. */
+static bool explain_transfer(struct cli *cli, const char *reason) {
+    if (reason != NULL && strcmp(reason, "already_paid") == 0)
+        cli_note(cli, "nothing was stopped: the transfer is paid, and waits only to be booked or compared");
+    else if (reason != NULL && strcmp(reason, "perhaps_paid") == 0)
+        cli_note(cli, "no further attempt sends it, but the bank may have it already: 'leasectl stuck' lists it as undecided");
+    else
+        return false;
+    return true;
+}
+
 static bool take_result(struct send *send, const struct watch_record *record) {
     enum lease_outcome outcome = LEASE_OUTCOME_COUNT;
     const char *name = document_text(record->value, "outcome"), *lease = document_text(record->value, "lease");
@@ -284,7 +295,7 @@ static bool take_result(struct send *send, const struct watch_record *record) {
         return true;
     }
     show_record(send, record);
-    if (send->is_composed && outcome == LEASE_OUTCOME_OUT_OF_STEP)
+    if (send->is_composed && !explain_transfer(send->cli, document_text(record->value, "reason")) && outcome == LEASE_OUTCOME_OUT_OF_STEP)
         explain_out_of_step(send->cli, document_text(record->value, "state"));
     if (send->ret_had_holder != NULL)
         *send->ret_had_holder = document_text(record->value, "holder") != NULL;

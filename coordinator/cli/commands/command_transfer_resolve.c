@@ -1,5 +1,4 @@
 /* leasectl transfer resolve: an operator's verdict on a transfer. */
-#include "common/json_text.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/commands/word_send.h"
 #include "coordinator/cli/listing.h"
@@ -9,23 +8,31 @@
 #include "coordinator/report/transfer_states.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
-enum { RECEIPT_MAX = 500, PAYMENT_MAX = 9998 };
+enum { RECEIPT_MAX = 500, AMOUNT_MAX = 49, PAYMENT_MAX = 9998 };
 
 struct verdict {
     const struct transfer_verdict *type;
     char kind[LISTING_NAME_SIZE];
-    const char *reference, *receipt, *reason;
+    const char *reference, *receipt, *amount, *reason;
     int64_t payment;
     struct buf who, item_state, currency;
+    bool is_stopped; /* Its item is listed, and an operator has stopped it. */
     struct app_db *db;
     struct transfer_record record;
 };
 
 static bool is(const struct verdict *verdict, const char *name) {
     return strcmp(verdict->type->name, name) == 0;
+}
+
+static bool is_amount(const char *text) {
+    static const char digits[] = "0123456789";
+    const char *first = text + (*text == '-'), *end = first + strspn(first, digits);
+    if (end > first && *end == '.' && end[1] != '\0')
+        end += 1 + strspn(end + 1, digits);
+    return end > first && *end == '\0' && strlen(text) <= AMOUNT_MAX;
 }
 
 static bool read_verdict(const struct arguments *arguments, struct verdict *verdict, struct error *error) {
@@ -43,6 +50,10 @@ static bool read_verdict(const struct arguments *arguments, struct verdict *verd
     if (verdict->receipt != NULL && (is(verdict, "not_sent") || strlen(verdict->receipt) > RECEIPT_MAX))
         return error_set(error, ERROR_REJECT, "usage",
                          "--receipt has at most %d bytes, and does not go with --not-sent", RECEIPT_MAX);
+    verdict->amount = arguments_text(arguments, "amount");
+    if (verdict->amount != NULL && (!is(verdict, "sent") || !is_amount(verdict->amount)))
+        return error_set(error, ERROR_REJECT, "usage",
+                         "--amount is a number such as 1200.50, and goes only with --sent");
     if (arguments_has(arguments, "payment") && !is(verdict, "returned"))
         return error_set(error, ERROR_REJECT, "usage", "--payment goes only with --returned");
     if (!arguments_number(arguments, "payment", 1, PAYMENT_MAX, &verdict->payment, error) ||
@@ -56,30 +67,22 @@ static enum cli_exit fail_in_record(struct cli *cli, const struct error *error) 
     return strcmp(error->code, "usage") == 0 ? cli_fail_usage(cli, error) : app_db_fail(cli, error);
 }
 
-/* The coordinator keeps it for a restore that loses the record. */
-static bool compose_marked(struct compose *compose, const struct arguments *arguments, const void *context,
-                           struct error *error) {
-    return word_compose_who(compose, arguments, context, error) &&
-           document_set_text(compose->data, "verdict", "paid_elsewhere");
+/* The coordinator keeps the record for a restore, and does not take this retry for a request to pay. */
+static bool compose_verdict(struct compose *compose, const struct arguments *arguments, const void *record,
+                            struct error *error) {
+    struct buf report = BUF_INIT;
+    transfer_record_append_report(record, &report);
+    bool is_ok =
+        word_compose_who(compose, arguments, NULL, error) &&
+        document_set_json(compose->data, "transfer", buf_text(&report), error) &&
+        (!transfer_record_is_paid_elsewhere(record) || document_set_text(compose->data, "verdict", "paid_elsewhere"));
+    buf_release(&report);
+    return is_ok;
 }
 
-/* Either verdict is stored before the retry, so the command can be repeated if the retry fails. */
-static enum cli_exit decide(struct cli *cli, struct verdict *verdict) {
-    const struct buf *state = &verdict->record.state;
-    struct error error;
-    if (!transfer_record_resolve(verdict->db, verdict->reference, verdict->type->to, verdict->receipt,
-                                 buf_text(&verdict->who), &error) ||
-        !transfer_record_read(verdict->db, verdict->reference, &verdict->record, &error))
-        return fail_in_record(cli, &error);
-    if (strcmp(buf_text(state), verdict->type->to) != 0)
-        return cli_fail(cli, CLI_NO, "'leasectl stuck --problem transfer_undecided' lists the undecided transfers",
-                        "%s is not undecided: its record in this database is %s", verdict->reference,
-                        state->size > 0 ? buf_text(state) : "missing");
-    cli_note(cli, "%s",
-             is(verdict, "sent") ? "recorded as sent; the retry only books it, and calls no bank"
-                                 : "recorded as not sent; the retry sends it under a new key");
-    bool is_marked = transfer_record_is_paid_elsewhere(&verdict->record);
-    return word_send_command(cli, LEASE_COMMAND_RETRY, is_marked ? compose_marked : word_compose_who, NULL);
+/* Lets a Sender act on the record. Each verdict is stored before this, so its command can be repeated if this fails. */
+static enum cli_exit retry(struct cli *cli, const struct verdict *verdict) {
+    return word_send_command(cli, LEASE_COMMAND_RETRY, compose_verdict, &verdict->record);
 }
 
 /* As lease.transfers has it. Only an item that has ended can be retried, and only its retry leaves the mark. */
@@ -94,15 +97,81 @@ static bool read_item_state(struct cli *cli, struct verdict *verdict, struct err
                  db_query_text(db, embedded_query("transfer_state"), &params, &rows, error);
     buf_append_text(&verdict->item_state, is_ok && db_rows(rows) > 0 ? db_text(rows, 0, 0, NULL) : "waiting");
     buf_append_text(&verdict->currency, is_ok && db_rows(rows) > 0 ? db_text(rows, 0, 1, NULL) : "");
+    verdict->is_stopped = is_ok && db_rows(rows) > 0 && *db_text(rows, 0, 2, NULL) == '1';
     db_result_free(rows);
     db_params_release(&params);
     db_free(db);
     return is_ok;
 }
 
+static bool item_is(const struct verdict *verdict, const char *state) {
+    return strcmp(buf_text(&verdict->item_state), state) == 0;
+}
+
+/* Stores --sent or --not-sent. A restore gives the amount 0 to a transfer whose amount is unknown. */
+static enum cli_exit store_answer(struct cli *cli, struct verdict *verdict) {
+    struct transfer_record *record = &verdict->record;
+    bool lacks_amount = strcmp(buf_text(&record->amount), "0") == 0;
+    bool is_by_hand = strcmp(buf_text(&record->verdict), "paid_elsewhere") == 0;
+    if (is_by_hand && !is(verdict, "sent"))
+        return cli_fail(cli, CLI_NO, "give --sent, and what was paid as --amount", "%s was paid by other means",
+                        verdict->reference);
+    if (is(verdict, "sent") && lacks_amount && verdict->amount == NULL)
+        return cli_fail(cli, CLI_NO, "add the amount on the bank's statement as --amount",
+                        "a restore has lost the amount of %s", verdict->reference);
+    const struct transfer_answer answer = {.state = verdict->type->to,
+                                           .verdict = is_by_hand ? "paid_elsewhere" : verdict->type->name,
+                                           .amount =
+                                               verdict->amount != NULL ? verdict->amount : buf_text(&record->amount),
+                                           .receipt = verdict->receipt,
+                                           .who = buf_text(&verdict->who)};
+    struct error error;
+    bool is_ok = transfer_record_resolve(verdict->db, verdict->reference, record, &answer, &error) &&
+                 transfer_record_read(verdict->db, verdict->reference, record, &error);
+    return is_ok ? CLI_YES : fail_in_record(cli, &error);
+}
+
+static enum cli_exit fail_as_decided(struct cli *cli, const struct verdict *verdict) {
+    const struct buf *state = &verdict->record.state;
+    return cli_fail(cli, CLI_NO, "'leasectl stuck --problem transfer_undecided' lists the undecided transfers",
+                    "%s is not undecided: its record in this database is %s", verdict->reference,
+                    state->size > 0 ? buf_text(state) : "missing");
+}
+
+/* The coordinator lists a transfer that was cancelled in an attempt, whose record may have the answer. */
+static enum cli_exit follow_record(struct cli *cli, const struct verdict *verdict) {
+    bool is_paid = transfer_record_is(&verdict->record, "sent") || transfer_record_is(&verdict->record, "confirmed");
+    cli_note(cli, "its record has the answer already; the retry only brings the list up to date");
+    enum cli_exit code = retry(cli, verdict);
+    return code != CLI_YES || is_paid == is(verdict, "sent") ? code : fail_as_decided(cli, verdict);
+}
+
+/* An undecided record needs no access to the coordinator's database. */
+static enum cli_exit decide(struct cli *cli, struct verdict *verdict) {
+    const struct transfer_record *record = &verdict->record;
+    bool is_repeated = transfer_record_is(record, verdict->type->to);
+    struct error error;
+    if (!is_repeated && !transfer_record_is(record, "undecided")) {
+        if (record->seal.size == 0 || !read_item_state(cli, verdict, &error) || !item_is(verdict, "undecided"))
+            return fail_as_decided(cli, verdict);
+        if (!transfer_record_is(record, "begun"))
+            return verdict->is_stopped ? follow_record(cli, verdict) : fail_as_decided(cli, verdict);
+    }
+    enum cli_exit code = is_repeated ? CLI_YES : store_answer(cli, verdict);
+    if (code != CLI_YES)
+        return code;
+    if (!transfer_record_is(record, verdict->type->to))
+        return fail_as_decided(cli, verdict);
+    cli_note(cli, "%s",
+             is(verdict, "sent")
+                 ? "recorded as sent; the retry only books it, and calls no bank"
+                 : "recorded as not sent; the retry sends it under a new key, unless it was cancelled or dismissed");
+    return retry(cli, verdict);
+}
+
 /* The row of a transfer that was cancelled before its first attempt is set aside, and would be listed as unpaid. */
 static enum cli_exit book(struct cli *cli, const struct verdict *verdict) {
-    enum cli_exit code = word_send_command(cli, LEASE_COMMAND_RETRY, compose_marked, NULL);
+    enum cli_exit code = retry(cli, verdict);
     struct error error;
     if (code == CLI_YES && !outbox_db_remove_aside(verdict->db, verdict->kind, verdict->reference, &error))
         cli_note(cli, "it is not sent, but 'leasectl stuck' may still list its row as outbox_withdrawn: %s",
@@ -124,7 +193,7 @@ static enum cli_exit pay_elsewhere(struct cli *cli, struct verdict *verdict) {
     if (record->due.size == 0)
         return cli_fail(cli, CLI_NO, "'leasectl transfer ls' gives the names of a period's transfers",
                         "no release in this database has %s", verdict->reference);
-    bool is_waiting = strcmp(buf_text(&verdict->item_state), "waiting") == 0;
+    bool is_waiting = item_is(verdict, "waiting");
     if (transfer_record_is_paid_elsewhere(record)) {
         enum cli_exit code = is_waiting ? CLI_YES : book(cli, verdict);
         return code != CLI_YES ? code
@@ -134,7 +203,7 @@ static enum cli_exit pay_elsewhere(struct cli *cli, struct verdict *verdict) {
     if (record->state.size > 0 && !transfer_verdict_takes(verdict->type, buf_text(&record->state)))
         return fail_as_paid(cli, verdict, &record->state);
     if (transfer_state_find(buf_text(&verdict->item_state))->bank == BANK_YES ||
-        strcmp(buf_text(&verdict->item_state), "undecided") == 0)
+        (item_is(verdict, "undecided") && !verdict->is_stopped))
         return fail_as_paid(cli, verdict, &verdict->item_state); /* a restore has lost its record */
     if (is_waiting)
         return cli_fail(cli, CLI_NO, "do not pay it yet: stop it with 'leasectl cancel', and repeat this command",
@@ -153,7 +222,7 @@ static enum cli_exit pay_elsewhere(struct cli *cli, struct verdict *verdict) {
 /* It names the payment, so that a repetition cannot reopen the next one. */
 static enum cli_exit check_return(struct cli *cli, const struct verdict *verdict) {
     const struct transfer_record *record = &verdict->record;
-    long present = strtol(buf_text(&record->payment), NULL, 10);
+    long present = transfer_record_get_payment(record);
     if (record->is_outdated)
         return cli_fail(cli, CLI_CONFIGURATION, "run 'leasectl apply' as the table's owner",
                         "a return needs the newer columns of leasehold_transfer [record_outdated]");
@@ -175,41 +244,34 @@ static enum cli_exit record_return(struct cli *cli, struct verdict *verdict) {
     struct error error;
     if (!read_item_state(cli, verdict, &error))
         return cli_fail_with(cli, &error);
+    if (transfer_record_is(record, "returned") && item_is(verdict, "undecided"))
+        return retry(cli, verdict); /* The retry after the end of a dispute has failed. */
     enum cli_exit code = check_return(cli, verdict);
     if (code != CLI_YES)
         return code;
-    struct buf payload = BUF_INIT;
-    bool is_due = strpbrk(buf_text(&record->due), "123456789") != NULL;
-    buf_append_byte(&payload, '{');
-    json_text_put_string(&payload, "amount", buf_text(is_due ? &record->due : &record->amount));
-    json_text_put_string(&payload, "seal", buf_text(&record->seal));
-    json_text_put_string(&payload, "currency", record->currency.size > 0 ? record->currency.data : NULL);
-    buf_append_byte(&payload, '}');
     const char *receipt =
         record->receipt.size > 0 || verdict->receipt == NULL ? buf_text(&record->receipt) : verdict->receipt;
-    const struct transfer_notice notice = {
-        verdict->kind, verdict->reference, buf_text(&payload),      buf_text(&record->payment),
-        receipt,       verdict->reason,    buf_text(&verdict->who), verdict->type->to};
-    bool is_ok = transfer_record_return(verdict->db, &notice, &error);
-    buf_release(&payload);
-    if (!is_ok)
+    const struct transfer_notice notice = {verdict->reference, buf_text(&record->payment), receipt,
+                                           verdict->reason,    buf_text(&verdict->who),    verdict->type->to};
+    if (!transfer_record_add_notice(verdict->db, &notice, &error) ||
+        !transfer_record_enqueue(verdict->db, verdict->kind, verdict->reference, record, &error))
         return fail_in_record(cli, &error);
     cli_note(cli, "recorded; a worker books the return, and 'leasectl stuck' then lists the transfer as returned");
-    const char *state = buf_text(&verdict->item_state);
-    bool is_listed = strcmp(state, "undecided") == 0 || strcmp(state, "differs") == 0 || strcmp(state, "failed") == 0;
-    return is_listed ? word_send_command(cli, LEASE_COMMAND_RETRY, word_compose_who, NULL) : CLI_YES;
+    bool is_listed = item_is(verdict, "undecided") || item_is(verdict, "differs") || item_is(verdict, "failed");
+    return is_listed ? retry(cli, verdict) : CLI_YES;
 }
 
 /* The record is at the payment after the one that the notice is about. */
 static enum cli_exit end_dispute(struct cli *cli, struct verdict *verdict) {
-    long noticed = strtol(buf_text(&verdict->record.payment), NULL, 10) - 1;
+    long noticed = transfer_record_get_payment(&verdict->record) - 1;
     bool is_returned = is(verdict, "returned");
     struct error error;
     if (!transfer_verdict_takes(verdict->type, "disputed") || (is_returned && verdict->payment != noticed))
         return cli_fail(
             cli, CLI_NO, "do not pay it yet: 'leasectl stuck --problem transfer_undecided' has the commands",
             "payment %ld of %s was sent, and the notice of its return has another id", noticed, verdict->reference);
-    if (!transfer_record_end_dispute(verdict->db, verdict->reference, is_returned, buf_text(&verdict->who), &error) ||
+    if ((!is_returned && !transfer_record_uphold(verdict->db, verdict->reference, noticed, &error)) ||
+        !transfer_record_end_dispute(verdict->db, verdict->reference, is_returned, buf_text(&verdict->who), &error) ||
         !transfer_record_read(verdict->db, verdict->reference, &verdict->record, &error))
         return fail_in_record(cli, &error);
     if (verdict->receipt != NULL)
@@ -219,7 +281,7 @@ static enum cli_exit end_dispute(struct cli *cli, struct verdict *verdict) {
     if (strcmp(buf_text(&verdict->record.state), "returned") != 0)
         return fail_as_paid(cli, verdict, &verdict->record.state);
     cli_note(cli, "recorded; the retry sends nothing, and 'leasectl stuck' then lists the transfer as returned");
-    return word_send_command(cli, LEASE_COMMAND_RETRY, word_compose_who, NULL);
+    return retry(cli, verdict);
 }
 
 static enum cli_exit run_resolve(struct cli *cli) {
@@ -274,15 +336,17 @@ const struct cli_command command_transfer_resolve = {
         "$ leasectl transfer resolve transfers/settlement/royalties/2026-06/17 --sent --actor ann --reason seen\n"
         "  records that the payee 17 has the money\n",
     .options =
-        (const struct argument_option[]){{"sent", 0, NULL, "the bank has made the transfer"},
-                                         {"not-sent", 0, NULL, "the bank has not made it, and will not"},
-                                         {"paid-elsewhere", 0, NULL, "you pay it by hand, or in a later period"},
-                                         {"returned", 0, NULL, "the bank has returned the money"},
-                                         {"payment", 0, "N", "with --returned: which payment of the transfer (1)"},
-                                         {"receipt", 0, "TEXT", "the bank's id of the payment"},
-                                         WORD_WHO("recorded with the transfer, and in the journal"),
-                                         WORD_WAIT,
-                                         {0}},
+        (const struct argument_option[]){
+            {"sent", 0, NULL, "the bank has made the transfer"},
+            {"not-sent", 0, NULL, "the bank has not made it, and will not"},
+            {"paid-elsewhere", 0, NULL, "you pay it by hand, or in a later period"},
+            {"returned", 0, NULL, "the bank has returned the money"},
+            {"payment", 0, "N", "with --returned: which payment of the transfer (1)"},
+            {"receipt", 0, "TEXT", "the bank's id of the payment"},
+            {"amount", 0, "NUMBER", "with --sent: what was paid, if a restore has lost that"},
+            WORD_WHO("recorded with the transfer, and in the journal"),
+            WORD_WAIT,
+            {0}},
     .words_least = 1,
     .words_most = 1,
     .run = run_resolve,

@@ -8,6 +8,7 @@
 #include "coordinator/cli/messages/word.h"
 #include "coordinator/cli/outbox/outbox_action.h"
 #include "coordinator/cli/outbox/outbox_db.h"
+#include "coordinator/cli/outbox/transfer_restore.h"
 #include "coordinator/cli/appdb/transfer_record.h"
 
 #include <stdlib.h>
@@ -16,7 +17,7 @@
 enum { KEYS_MAX = 1000, LISTEN_MS = 1000 };
 
 /* The columns of outbox_rivals.sql. */
-enum { KIN, LIVE_NAME, LIVE_AT, HIGHEST_MARK, STRANGERS, KEPT_FROM, FACTS };
+enum { KIN, LIVE_NAME, LIVE_AT, HIGHEST_MARK, STRANGERS, KEPT_FROM, INSTALLED_AT, FACTS };
 
 enum fate { UNAFFECTED, CANCELLED, NO_ROW, AGAIN, FATES };
 static const char *const fate_names[FATES] = {[CANCELLED] = "cancelled", [NO_ROW] = "no_row", [AGAIN] = "again"};
@@ -40,7 +41,7 @@ struct restore {
     struct db_result *items;
     enum fate *fates;
     size_t first, end; /* the items of the call in progress */
-    size_t transfers;  /* how many of those that ran are transfers */
+    struct transfer_restore transfers;
 };
 
 static bool read_facts(struct restore *restore, struct buf *live_name, struct error *error) {
@@ -76,56 +77,47 @@ static void note_row(void *context, const struct app_row *row) {
             restore->fates[i] = AGAIN;
 }
 
-/* Their items end, so that they are requested again, and a Sender books the returns that the restore has lost. */
-static bool dismiss_returned(struct outbox_action *action, const struct db_result *transfers, struct error *error) {
-    for (size_t row = 0; row < db_rows(transfers); row++) {
-        const char *state = db_text(transfers, row, RESTORED_STATE, NULL);
-        if ((strcmp(state, "returned") == 0 || strcmp(state, "disputed") == 0) &&
-            !outbox_action_send(action, LEASE_COMMAND_DISMISS, db_text(transfers, row, RESTORED_NAME, NULL), true,
-                                error))
-            return false;
+/* Writes the keys of the call in progress as a JSON array: all, or those whose items ran. */
+static void write_keys(const struct restore *restore, bool has_all, struct buf *keys) {
+    buf_reset(keys);
+    buf_append_byte(keys, '[');
+    for (size_t i = restore->first; i < restore->end; i++) {
+        const char *key = db_text(restore->items, i, ITEM_KEY, NULL);
+        if (!has_all && restore->fates[i] != NO_ROW)
+            continue;
+        buf_append_text(keys, keys->size > 1 ? "," : "");
+        buf_json_string(keys, key, strlen(key));
     }
-    return true;
+    buf_append_byte(keys, ']');
 }
 
-/* The restore has lost the record of the transfers among the keys. Without one, a Sender would send them again. */
-static bool mark_transfers(struct restore *restore, const char *keys, struct error *error) {
-    struct outbox_action *action = restore->action;
-    struct db_result *any = NULL, *amounts = NULL;
-    bool is_ok = outbox_action_ask(action, "transfer_any", keys, NULL, &any, error) &&
-                 (db_rows(any) == 0 || outbox_action_ask(action, "transfer_amounts", keys, NULL, &amounts, error));
-    if (is_ok && amounts != NULL) {
-        is_ok = action->is_dry || (transfer_record_restore(action->sender.db, action->source.kind, amounts, error) &&
-                                   dismiss_returned(action, amounts, error));
-        restore->transfers += db_rows(amounts);
-    }
-    db_result_free(any);
-    db_result_free(amounts);
-    return is_ok;
-}
-
-/* Of the items that ran, those with a row become AGAIN. */
+/* Of the items that ran, those with a row become AGAIN. Transfers get their records first, or they would be sent again.
+ */
 static bool rerun(struct restore *restore, struct error *error) {
     struct outbox_action *action = restore->action;
     struct buf keys = BUF_INIT;
     bool is_ok = true;
     for (size_t count = db_rows(restore->items); is_ok && restore->end < count; restore->first = restore->end) {
-        buf_reset(&keys);
-        for (; restore->end < count && restore->end < restore->first + KEYS_MAX; restore->end++) {
-            const char *key = db_text(restore->items, restore->end, ITEM_KEY, NULL);
-            if (restore->fates[restore->end] != NO_ROW)
-                continue;
-            buf_append_byte(&keys, keys.size == 0 ? '[' : ',');
-            buf_json_string(&keys, key, strlen(key));
-        }
-        buf_append_byte(&keys, ']');
+        restore->end = count - restore->first > KEYS_MAX ? restore->first + KEYS_MAX : count;
+        write_keys(restore, true, &keys);
+        is_ok = transfer_restore_keys(&restore->transfers, buf_text(&keys), error);
+        write_keys(restore, false, &keys);
         const char *const parameters[] = {action->source.kind, buf_text(&keys), action->is_dry ? "1" : "0", NULL};
-        is_ok = keys.size == 1 || (mark_transfers(restore, buf_text(&keys), error) &&
-                                   outbox_db_call(action->sender.db, "rerun", parameters,
-                                                  &(struct app_reader){note_row, restore}, error));
+        is_ok = is_ok &&
+                outbox_db_call(action->sender.db, "rerun", parameters, &(struct app_reader){note_row, restore}, error);
     }
     buf_release(&keys);
     return is_ok;
+}
+
+/* Nobody remembers what an earlier installation has sent or stopped since the dump. */
+static bool doubt_older_transfers(struct restore *restore, struct error *error) {
+    struct outbox_action *action = restore->action;
+    bool has_transfers = false;
+    if (action->is_dry || restore->since_us >= restore->facts[INSTALLED_AT])
+        return true;
+    return outbox_db_has_transfers(action->sender.db, action->source.kind, &has_transfers, error) &&
+           (!has_transfers || transfer_record_doubt_all(action->sender.db, restore->since_us, error));
 }
 
 /* An open item that the restored database has not sent could delete a file that is in use again. If other outboxes feed
@@ -175,11 +167,12 @@ static void print(const struct restore *restore) {
         "since %s: %zu ran and run again, %zu ran and have no row here, and %zu that had not begun are cancelled%s",
         clock_format(restore->since_us, since), counts[AGAIN], counts[NO_ROW], counts[CANCELLED],
         restore->action->is_dry ? "; nothing was changed" : "");
-    if (restore->transfers > 0)
+    if (restore->transfers.count > 0)
         cli_note(cli,
-                 "%zu of them are transfers, which count as begun: a Sender asks the bank about each, or lists it as "
-                 "undecided. Those without a row follow when their period is released again",
-                 restore->transfers);
+                 "%zu transfers have their records back. A Sender asks the bank about each that may be paid, or lists "
+                 "it as undecided. Those of a period that the dump has not released follow with its release. Let the "
+                 "bank repeat its notices of returns since the dump",
+                 restore->transfers.count);
     else if (counts[NO_ROW] > 0)
         cli_note(
             cli,
@@ -190,8 +183,12 @@ static void print(const struct restore *restore) {
         cli_note(cli,
                  "warning: other outboxes feed this kind, so the list has their items too, and those without a row "
                  "were not cancelled. A worker that does not check for references will delete their files");
-    if (restore->since_us < restore->facts[KEPT_FROM])
-        cli_note(cli, "warning: the dump is older than the kind's --keep, so the list lacks files that were deleted "
+    if (restore->transfers.has_lost_redo)
+        cli_note(cli, "warning: a period was redone after the dump, which has its earlier amounts. Redo it again "
+                      "before you start the workers, or a payee who is still unpaid can get the earlier amount");
+    if (restore->since_us < restore->facts[KEPT_FROM] || restore->since_us < restore->facts[INSTALLED_AT])
+        cli_note(cli, "warning: the dump is older than the kind's --keep or than this installation, so the list lacks "
+                      "files that were deleted "
                       "earlier: compare the database with the store. It also lacks earlier transfers, which a Sender "
                       "without a lookup would send again: close their periods before the application starts");
 }
@@ -200,7 +197,8 @@ static bool reconcile(struct restore *restore, struct error *error) {
     struct outbox_action *action = restore->action;
     const char *kind = action->source.kind;
     bool was_paused = false;
-    if ((!action->is_dry && !outbox_action_pause(action, &was_paused, error)) || !settle(restore, error))
+    if ((!action->is_dry && !outbox_action_pause(action, &was_paused, error)) ||
+        !doubt_older_transfers(restore, error) || !settle(restore, error))
         return false;
     print(restore);
     if (action->is_dry)
@@ -216,10 +214,11 @@ static bool reconcile(struct restore *restore, struct error *error) {
 static enum cli_exit act(struct outbox_action *action) {
     struct cli *cli = action->cli;
     const char *since = arguments_text(&cli->arguments, "since");
-    struct restore restore = {.action = action, .since_us = action->source.mark};
+    struct restore restore = {.action = action, .since_us = action->source.mark, .transfers.action = action};
     struct buf live_name = BUF_INIT;
     struct error error;
     enum cli_exit code = CLI_YES;
+    action->cause = "restore";
     if (since != NULL && rfc3339_parse(since, strlen(since), &restore.since_us) != RFC3339_OK)
         return cli_fail(cli, CLI_USAGE, "write it like 2026-07-01T03:00:00+09:00", "invalid --since '%s'", since);
     bool is_ok = await_silence(&restore, &live_name, &error);

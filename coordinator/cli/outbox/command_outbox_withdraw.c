@@ -131,6 +131,23 @@ static bool shift_rest(struct outbox_action *action, const char *how, int64_t *c
     }
 }
 
+static void keep_key(void *keys, const struct app_row *row) {
+    buf_append(keys, row->values[0], row->sizes[0] + 1);
+}
+
+/* The coordinator would set a stopped transfer aside again, so it hears first that the operator asks for them. */
+static bool end_stops(struct outbox_action *action, struct error *error) {
+    struct buf keys = BUF_INIT;
+    bool has_transfers = false;
+    bool is_ok = outbox_db_has_transfers(action->sender.db, action->source.kind, &has_transfers, error) &&
+                 (!has_transfers || select_waiting(action, "name", true, &(struct app_reader){keep_key, &keys}, error));
+    action->cause = "requeue";
+    for (size_t at = 0; is_ok && at < keys.size; at += strlen(keys.data + at) + 1)
+        is_ok = outbox_action_send(action, LEASE_COMMAND_DISMISS, keys.data + at, false, error);
+    buf_release(&keys);
+    return is_ok && exchange_drain(action->sender.exchange, error);
+}
+
 static enum cli_exit decide_rest(struct outbox_action *action, const char *how) {
     struct error error;
     size_t listed = 0;
@@ -156,6 +173,8 @@ static enum cli_exit withdraw(struct outbox_action *action) {
     int64_t left = 0;
     if (requeues && discards)
         return cli_fail(cli, CLI_USAGE, NULL, "give either --requeue or --discard");
+    if (requeues && !action->is_dry && !end_stops(action, &error))
+        return outbox_action_fail(action, &error);
     if (requeues || discards)
         return decide_rest(action, requeues ? "requeue" : "discard");
     /* A transfer that the coordinator never hears of would count as waiting for good, and could not be paid by hand. */

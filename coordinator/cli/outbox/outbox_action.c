@@ -72,7 +72,10 @@ enum cli_exit outbox_action_run(struct cli *cli, bool is_dry, outbox_action_fn *
 bool outbox_action_send(struct outbox_action *action, enum lease_command command, const char *subject, bool is_last,
                         struct error *error) {
     struct buf data = BUF_INIT;
-    buf_appendf(&data, "{%s}", buf_text(&action->who));
+    buf_appendf(&data, "{%s", buf_text(&action->who));
+    if (action->cause != NULL && (command == LEASE_COMMAND_CANCEL || command == LEASE_COMMAND_DISMISS))
+        buf_appendf(&data, ",\"cause\":\"%s\"", action->cause);
+    buf_append_byte(&data, '}');
     bool is_ok = exchange_send_as(action->sender.exchange, command, subject, buf_text(&data), error) &&
                  (!is_last || exchange_drain(action->sender.exchange, error));
     buf_release(&data);

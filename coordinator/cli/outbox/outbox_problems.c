@@ -93,9 +93,8 @@ static void report_withdrawn(void *context, const struct app_row *row) {
         problem.choices[1] = (struct choice){
             "if the bank should pay all of them; a payee whom you have paid without that record is paid twice",
             buf_text(&requeue), NULL};
-        problem.choices[2] =
-            (struct choice){"if none of them is owed", buf_text(&discard),
-                            "these transfers, so their payees are not paid unless the period is redone"};
+        problem.choices[2] = (struct choice){"if none of them is owed", buf_text(&discard),
+                                             "these transfers, so their payees are not paid unless you retry them"};
     } else {
         buf_appendf(&cause, "%s rows were withdrawn or cancelled, so their files stay for good", row->values[0]);
         problem.choices[1] =

@@ -1,8 +1,7 @@
--- $1 a JSON array of [run, payee, amount, state, currency]. A transfer that the bank certainly lacks keeps its record.
-INSERT INTO leasehold_transfer AS t (run, payee, state, amount, fence, key_number, sends, failures, detail /*new , currency, verdict */)
-SELECT e ->> 0, e ->> 1, e ->> 3, e ->> 2, 0, 0, 0, 0, 'a restore has lost its record'
-       /*new , NULLIF(e ->> 4, ''), CASE e ->> 3 WHEN 'confirmed' THEN 'paid_elsewhere' END */
+-- $1 a JSON array of [run, payee, state, amount, key_number, sends, detail, currency, verdict]. It writes each record.
+-- With generation 0, a Sender of release 0.7.0 does not take its next attempt for an operator's retry.
+INSERT INTO leasehold_transfer (run, payee, state, amount, key_number, sends, detail, fence, failures /*new , currency, verdict */)
+SELECT e ->> 0, e ->> 1, e ->> 2, e ->> 3, (e ->> 4)::int, (e ->> 5)::int, e ->> 6, 0, 0 /*new , NULLIF(e ->> 7, ''), NULLIF(e ->> 8, '') */
   FROM json_array_elements($1::text::json) AS e
-ON CONFLICT (run, payee) DO UPDATE SET state = EXCLUDED.state, amount = EXCLUDED.amount, detail = EXCLUDED.detail
-       /*new , verdict = EXCLUDED.verdict, keyed_at = NULL */
- WHERE t.state NOT IN ('sent', 'confirmed') AND EXCLUDED.state IN ('begun', 'confirmed')
+ON CONFLICT (run, payee) DO UPDATE SET state = EXCLUDED.state, amount = EXCLUDED.amount, key_number = EXCLUDED.key_number,
+       sends = EXCLUDED.sends, detail = EXCLUDED.detail, generation = 0 /*new , verdict = EXCLUDED.verdict, keyed_at = NULL */

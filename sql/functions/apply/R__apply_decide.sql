@@ -91,6 +91,10 @@ BEGIN
     END;
     IF ((d.lease).health).job IS NOT NULL THEN
       d.result := lease.about_period(d.result, l, c);
+    ELSIF k.mode = 'pool' THEN
+      IF c.command <> 'renew' AND lease.is_transfer(d.lease) THEN
+        d := lease.decide_transfer(l, c, d, v_at);
+      END IF;
     END IF;
     leases[v_slot] := d.lease;
     results[i] := d.result;

@@ -90,7 +90,9 @@ BEGIN
            lease.unless_packed(g.envelope_ahead, g.source), lease.unless_packed(g.envelope_ahead, g.message_id),
            lease.unless_packed(g.envelope_ahead, g.traceparent), lease.unless_packed(g.envelope_ahead, (item).holder),
            (item).claim_id, (item).fence, (item).since, (item).lease_until, (item).fence, 'held',
-           (item).attempt, (item).step, g.refresh, (item).payload::text, (item).generation, (item).items, true, true
+           (item).attempt, (item).step, g.refresh,
+           CASE WHEN lease.is_transfer(item) THEN lease.grant_transfer(item) ELSE (item).payload::text END,
+           (item).generation, (item).items, true, true
       FROM unnest(p_grants) WITH ORDINALITY g
     RETURNING 0, event, number, fence, claim_id, lease_until;
     v_last := v_last + cardinality(p_grants);

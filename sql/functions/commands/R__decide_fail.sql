@@ -15,17 +15,11 @@ DECLARE
   v_shown constant text := CASE c.code WHEN 'disputed' THEN 'undecided' ELSE c.code END;
 BEGIN
   SELECT s.is_dismissed INTO is_dismissed FROM lease.transfer_states s WHERE s.state = v_shown AND (s.is_listed OR s.is_dismissed);
-  IF NOT FOUND THEN
+  IF NOT FOUND OR v_shown = 'waiting' AND NOT lease.is_transfer(l) THEN
     RETURN l;
   END IF;
   l.health.code := v_shown;
   l.dismissed_at := CASE WHEN is_dismissed THEN p_at END;
-  IF c.count > 1 THEN
-    INSERT INTO lease.transfer_payment AS p VALUES (l.kind, l.lease, c.count, false, c.code = 'disputed')
-    ON CONFLICT ON CONSTRAINT transfer_payment_pkey DO UPDATE SET payment = EXCLUDED.payment, is_disputed = EXCLUDED.is_disputed,
-      is_paid_elsewhere = p.is_paid_elsewhere AND p.payment = EXCLUDED.payment
-     WHERE p.payment <= EXCLUDED.payment;
-  END IF;
   RETURN l;
 END
 $$;

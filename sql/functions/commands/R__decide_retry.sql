@@ -44,10 +44,6 @@ BEGIN
   l := lease.in_state(l, CASE k.mode WHEN 'pool' THEN 'ready' ELSE 'free' END, p_at);
   IF k.mode = 'pool' THEN
     l.health := NULL;
-    IF c.verdict = 'paid_elsewhere' THEN
-      INSERT INTO lease.transfer_payment VALUES (l.kind, l.lease, 1, true)
-      ON CONFLICT ON CONSTRAINT transfer_payment_pkey DO UPDATE SET is_paid_elsewhere = true, is_disputed = false;
-    END IF;
   ELSIF (l.health).job IS NOT NULL THEN
     l.health.accepted_by := CASE WHEN c.code IS NOT NULL THEN coalesce(c.holder, c.source) END;
   END IF;

@@ -57,6 +57,8 @@ def call_bank(url, transfer, method):
     except urllib.error.HTTPError as error:
         if error.code == 404:
             return None
+        if error.code == 423:
+            raise leasehold.BankUnavailable(new_key=True) from None
         kind = {402: leasehold.TransferRefused, 503: leasehold.BankUnavailable}.get(error.code, OSError)
         raise kind(error.read().decode()) from None
 

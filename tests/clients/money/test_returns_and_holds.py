@@ -96,18 +96,6 @@ def test_receipt_of_a_disputed_payment__is_not_dropped_silently(month):
     month.await_counts(sent=1)
 
 
-def test_return_of_an_undecided_transfer__is_booked_as_a_payment_and_a_return(month):
-    sealed(month, {"ann": 1})
-    month.bank.fate = lambda _: "unanswered"
-    month.release()
-    assert "has not been sent" in resolve(month, "ann", "--returned").check(NO).err
-    month.payer.work(month.kind, "no")
-    month.await_counts(undecided=1)
-    resolve(month, "ann", "--returned").check(YES)
-    month.await_counts(returned=1)
-    assert ledger(month) == [["ann"], ["ann"]]
-
-
 def test_held_payees__brake_nobody_and_are_paid_when_they_are_cleared(month):
     month.ctl("kind", "set", month.kind, "--brake-after", "3").check(YES)
     held = [f"a{number}" for number in range(8)]

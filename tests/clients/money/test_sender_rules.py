@@ -7,6 +7,9 @@ from rule_tables import rows
 from waiting import eventually
 
 RULES = rows("transfers", 7)
+PAYLOAD = {"amount": "70", "seal": "0" * 64}
+REMEMBER = """UPDATE lease.transfer_payment SET is_stopped = %s, is_reopened = %s, retried_after = %s, booked = %s
+               WHERE kind = %s AND lease = %s"""
 ENDINGS = """SELECT DISTINCT ON (j.subject) j.subject,
                     concat_ws(' ', CASE j.state WHEN 'ready' THEN 'later' ELSE j.state END,
                               CASE WHEN p.is_disputed THEN 'disputed' ELSE (l.health).code END)
@@ -33,7 +36,7 @@ def prepare(month):
         for payee, (record, due, *_) in own.items():
             references[payee] = f"{month.run}/{payee}"
             if due == "unsent":
-                (events := month.place.events()).send(month.kind, "request", references[payee], {})
+                (events := month.place.events()).send(month.kind, "request", references[payee], {"payload": PAYLOAD})
                 events.flush()
             if record != "-":
                 transfer_rules.store_record(month.app.query, "leasehold_", month.run, payee, record)
@@ -43,15 +46,16 @@ def prepare(month):
     return [references[payee_of(*pair)] for pair in enumerate(RULES)]
 
 
-def observe(month, reference, due):
+def observe(month, reference, due, answer):
     names, own = {"find": "find"} | transfer_rules.sends_of(reference), (reference, f"{reference}/payment-2")
     calls = [names[call] for one in own for call in month.bank.calls[one]]
     for table, call in (("booked", "write"), ("unbooked", "return")):
         calls += [call] * len(month.app.query(f"SELECT 1 FROM {table} WHERE reference IN (%s, %s)", *own))
     found = month.app.query(
-        "SELECT state, amount, payment FROM leasehold_transfer WHERE run = %s AND payee = %s", *reference.rsplit("/", 1)
+        "SELECT state, amount, payment, key_number FROM leasehold_transfer WHERE run = %s AND payee = %s",
+        *reference.rsplit("/", 1),
     )
-    return [" ".join(calls) or "-", transfer_rules.describe(found, due)]
+    return [" ".join(calls) or "-", transfer_rules.describe(found, due, answer)]
 
 
 def test_each_rule(month):
@@ -62,13 +66,17 @@ def test_each_rule(month):
     query = month.place.database.query
     arrived = "SELECT count(*) FROM lease.lease WHERE kind = %s"
     eventually(lambda: query(arrived, [month.kind]) == [(len(RULES),)], 60, "each has arrived", every=0.2)
+    for reference, rule in by_reference.items():
+        facts = transfer_rules.remembered_of(rule[0])
+        values = ["stopped" in facts, "reopened" in facts, facts.get("retried_after"), facts.get("booked")]
+        query(REMEMBER, [*values, month.kind, reference])
     month.app.forwarding.kill()  # or a held one would be requested again
     month.payer.work(month.kind, "payee", True)
     eventually(lambda: len(query(ENDINGS, [month.kind])) == len(RULES), 90, "each has had an attempt", every=0.2)
     endings = dict(query(ENDINGS, [month.kind]))
     month.app.forwarding = month.app.forwarder(month.place)
     assert [
-        [*rule[:4], *observe(month, reference, rule[1] if rule[1][-1].isdigit() else "70"), endings[reference]]
+        [*rule[:4], *observe(month, reference, rule[1] if rule[1][-1].isdigit() else "70", rule[3]), endings[reference]]
         for reference, rule in by_reference.items()
     ] == RULES
     assert query("SELECT 1 FROM lease.journal j WHERE strpos(j::text, %s) > 0", [ACCOUNT]) == []

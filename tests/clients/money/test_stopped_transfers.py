@@ -38,20 +38,17 @@ def test_cancelled_transfers__are_sent_or_dropped_as_their_remedy_says(month, wo
     cancel(month, "stopped", "retried")
     month.ctl("retry", f"{month.kind}/{month.run}/retried", *WHO).check(0)
     month.payer.work(month.kind, "no")
-    month.await_counts(sent=1, dropped=1, failed=1)
+    month.await_counts(sent=2, dropped=1)
     (problem,) = month.problems("outbox_withdrawn")
-    assert problem["cause"].startswith("cancelled transfers (2)") and "file" not in problem["detail"]
+    assert problem["cause"].startswith("cancelled transfers (1)") and "file" not in problem["detail"]
     (choice,) = (one for one in problem["choices"] if word in one["command"] and "--dry-run" not in one["command"])
     assert "paid twice" in choice["condition"] if word == "--requeue" else "not paid" in choice["destroys"]
 
     month.follow({"choices": [choice]}, word)
     if word == "--requeue":
-        month.await_counts(sent=2, failed=1)
-        eventually(lambda: not month.app.keys(f"kind = '{month.kind}' AND serial IS NULL"))
-        month.ctl("retry", "--kind", month.kind, *WHO).check(0)
         month.await_counts(sent=3)
     eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
-    assert month.received() == {"ok": [3]} | ({"stopped": [1], "retried": [2]} if word == "--requeue" else {})
+    assert month.received() == {"ok": [3], "retried": [2]} | ({"stopped": [1]} if word == "--requeue" else {})
     assert month.problems("outbox_withdrawn") == []
 
 

@@ -212,6 +212,7 @@ public final class PayerProbe {
             case 200 -> text;
             case 404 -> null;
             case 402 -> throw new TransferRefusedException(text);
+            case 423 -> throw BankUnavailableException.withNewKey(text);
             case 503 -> throw new BankUnavailableException(text);
             default -> throw new IOException(text);
         };

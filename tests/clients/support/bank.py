@@ -1,7 +1,8 @@
 """A bank on loopback. It stores its answer to each idempotency key, and replays it until it forgets the key.
 
 POST /transfers?reference=&key=&amount= answers 200 with a receipt, 402 for a refusal, 503 if it did nothing, and 500
-for an error that says nothing about the money. GET /transfers?reference= answers 200 with the receipt, or 404.
+for an error that says nothing about the money. 423 says that it is closed, and that the key is used up.
+GET /transfers?reference= answers 200 with the receipt, or 404.
 GET /transfers?notice=N answers with the reference and the receipt of one of the payments that were returned, or 404.
 """
 
@@ -42,7 +43,7 @@ class Bank(socketserver.ThreadingMixIn, loopback.Server):
         self.calls, self.answers = collections.defaultdict(list), {}
         self.is_down, self.forgets, self.connections = False, False, set()
         self.fate = lambda reference: "ok"
-        """ok, refused, unavailable, error, bounced (ok, and returned at once), or a time-out: lost or unanswered."""
+        """ok, refused, unavailable, closed, error, bounced (returned at once), or a time-out: lost or unanswered."""
         self.lookup = lambda reference: "found" if self.paid.get(reference) else "none"
 
     def process_request(self, request, address):
@@ -65,6 +66,8 @@ class Bank(socketserver.ThreadingMixIn, loopback.Server):
         fate = "unavailable" if self.is_down else self.fate(reference)
         with self.lock:
             self.calls[reference].append(key)
+            if fate == "closed":
+                return 423, None
             if fate in ("unavailable", "lost"):
                 return (503 if fate == "unavailable" else None), None
             if self.forgets or key not in self.answers:

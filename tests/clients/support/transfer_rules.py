@@ -15,7 +15,19 @@ def sends_of(reference):
     return {str(uuid.UUID(bytes=digest[:16], version=4)): name for name, digest in digests.items()}
 
 
-def store_record(query, prefix, run, payee, record, fence=0):
+def remembered_of(record):
+    """What the coordinator remembers. The record has the fence 1."""
+    facts = {
+        "retried": {"reopened": True, "retried_after": 1},
+        "used": {"reopened": True, "retried_after": 0},
+        "stopped": {"stopped": True},
+        "booked": {"booked": "10"},
+        "unknown": {"booked": "unknown"},
+    }
+    return next((facts[word] for word in record.split() if word in facts), {})
+
+
+def store_record(query, prefix, run, payee, record, fence=1):
     """`prefix` is that of the tables' names."""
     state, *words = record.split()
 
@@ -28,35 +40,37 @@ def store_record(query, prefix, run, payee, record, fence=0):
             f"INSERT INTO {prefix}{table} (run, payee, {columns}) VALUES (%s, %s{marks})", run, payee, *values.values()
         )
 
-    payment, now = choose(1, second=2), int(time.time())
+    payment, now = choose(1, second=2, upheld=2), int(time.time())
     insert(
         "transfer",
         state=state,
-        amount=choose("70", other="60", negative="-5"),
+        amount=choose("70", other="60", negative="-5", lost="0"),
         sends=choose(0, spent=25),
-        generation=choose(1, earlier=0),
+        generation=1,
+        detail=choose(listed="70 was sent, and 80 is due"),
         fence=fence,
         key_number=choose(0, rekeyed=1),
         failures=0,
         receipt=choose(same="r-notice", own="r-own"),
         payment=payment,
         keyed_at=choose(young=now - 60, old=now - KEYS_LAST_S // 2 - 60, future=now + 3600),
-        verdict=choose(elsewhere="paid_elsewhere"),
+        verdict=choose(elsewhere="paid_elsewhere", upheld="paid_elsewhere"),
         noticed=choose(0, second=1, noticed=1, certain=1, resent=1),
     )
     if payment == 2:
-        insert("return", payment=1, receipt="r-returned", reason="")
+        insert("return", payment=1, receipt="r-returned", reason="", sequel=choose(upheld="sent"))
     if choose(noticed=True, certain=True, resent=True):
         noticed_by, sequel = choose(certain="ann", resent="ann"), choose(resent="begun")
         insert("return", payment=payment, receipt="r-notice", reason="closed", noticed_by=noticed_by, sequel=sequel)
 
 
-def describe(rows, due):
-    """The column `after`, from the record's state, amount and payment."""
+def describe(rows, due, answer):
+    """The column `after`, from the record's state, amount, payment and key number."""
     words = (
         state
         + " other" * (decimal.Decimal(amount) != decimal.Decimal(due))
         + {1: "", 2: " second", 3: " third"}[payment]
-        for state, amount, payment in rows
+        + (" rekeyed" if answer == "closed" and key_number else "")
+        for state, amount, payment, key_number in rows
     )
     return next(words, "-")

@@ -49,6 +49,8 @@ class Item(Lease):
     def __init__(self, grant: Json, asked: float, terms: Terms) -> None:
         super().__init__(grant, asked, terms)
         self._attempt.given_up = partial(Rollback, f"{self.name} was given up after once()")
+        self._ending_fields: Json = {}
+        """What the ending says besides, whichever it is."""
 
     def once(self, connection: Connection, effect: str) -> bool:
         is_new = super().once(connection, effect)
@@ -110,6 +112,8 @@ class Item(Lease):
             self._verdict = "fail", {"reason": reason_of(error), "retry": True}
         finally:
             managed.leave(self._attempt)
+        if self._verdict and self._ending_fields:
+            self._verdict = self._verdict[0], self._verdict[1] | self._ending_fields
         if not self._is("finish"):
             self._attempt.abandon_effects()
 

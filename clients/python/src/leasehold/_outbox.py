@@ -64,18 +64,21 @@ class Outbox:
             raise TooLate(say.TOO_LATE(self.kind, key))
         return verdict != "none"
 
-    def record_return(self, connection: sql.Connection, reference: str, receipt: str, reason: str = "") -> None:
+    def record_return(self, connection: sql.Connection, reference: str | None, receipt: str, reason: str = "") -> None:
         """Notes that the bank has returned a payment of this kind of transfers.
 
         `reference` is the one that `send` gave the bank, and `receipt` is the bank's id of the payment. A notice may
         be repeated, and may come at any time. A worker then calls the Sender's `returned` once, and lists the
-        transfer. Raises ValueError if no transfer in this database has the reference.
+        transfer. If the reference is None or a shortened one, the payment is found by its id. Raises ValueError
+        unless the notice names one transfer in this database.
         """
         _check(connection, [])
         enqueue = functools.partial(self.enqueue, connection)
         returns.record(sql.driver_of(connection), enqueue, reference, receipt, reason)
 
-    async def arecord_return(self, connection: sql.Connection, reference: str, receipt: str, reason: str = "") -> None:
+    async def arecord_return(
+        self, connection: sql.Connection, reference: str | None, receipt: str, reason: str = ""
+    ) -> None:
         await bridge.call(connection, lambda one: self.record_return(one, reference, receipt, reason))
 
     async def aenqueue(

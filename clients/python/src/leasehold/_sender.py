@@ -29,7 +29,8 @@ class Sender:
 
     - `send(transfer)` returns the bank's receipt: a text, a number, an object with an `id`, or None. Any exception
       but TransferRefused and BankUnavailable means that the bank may have paid.
-    - `find(transfer)` returns the receipt of a transfer with that reference, or None.
+    - `find(transfer)` returns the receipt of a transfer with that reference, or None. If the bank looks up by day,
+      it asks about each day from `transfer.earliest_send` on.
 
     Without `find`, a person decides a transfer whose answer was lost, unless `keys_last` says for how long the bank
     remembers an idempotency key. For half of that time, the transfer is then repeated under the same key.

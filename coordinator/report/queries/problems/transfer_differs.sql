@@ -1,7 +1,8 @@
 SELECT kind || '/' || lease AS subject, since,
        format('the payee was paid before the period was redone, and is now due another amount or currency; '
-              'for both, run leasectl transfer ls %s --app-database URL', item) AS cause,
+              'for what to book, run leasectl transfer ls %s --app-database URL', item) AS cause,
        'leasectl show ' || item AS command,
-       lease.choice('once you have booked the difference for a later period', format('leasectl dismiss %s --actor NAME --reason TEXT', item)) AS choices
+       lease.choice('once your corrections in later periods add up to the difference in its detail',
+                    format('leasectl dismiss %s --actor NAME --reason TEXT', item)) AS choices
   FROM lease.dead_transfers, lease.shell_word(kind || '/' || lease) AS item
  WHERE code = 'differs' ORDER BY since

@@ -1,5 +1,6 @@
 SELECT kind || '/' || lease AS subject, since,
-       CASE WHEN disputed_payment IS NULL THEN 'the bank may or may not have made it, so it is not sent again by itself'
+       CASE WHEN disputed_payment IS NULL AND is_stopped THEN 'an operator has stopped it, but the bank may have made it before; no verdict sends it'
+            WHEN disputed_payment IS NULL THEN 'the bank may or may not have made it, so it is not sent again by itself'
             ELSE format('a notice says that the bank has returned it, but has another id than the payment; '
                         'for both ids, run leasectl transfer ls %s --app-database URL', item) END AS cause,
        'leasectl show ' || item AS command,

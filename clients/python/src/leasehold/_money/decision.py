@@ -2,14 +2,16 @@
 
 import enum
 from collections.abc import Sequence
-from decimal import Decimal
+from decimal import MAX_PREC, Context, Decimal
 from typing import NamedTuple
 
 from .. import _say as say
+from .remembered import UNKNOWN, Remembered
 from .states import PAID, PERHAPS_PAID, State, Verdict
 
 NOTICE_ID_CHARACTERS = 200
 SENDS_MAX = 25  # under one key, with an unknown result; with the delays, that takes an hour and a half
+_EXACT = Context(prec=MAX_PREC)
 
 
 class Row(NamedTuple):
@@ -41,7 +43,7 @@ class Notice(NamedTuple):
     is_certain: bool
     """An operator or a restore has named the payment, so no receipt must match."""
     sequel: State
-    """The state of the next payment. A restore may know that it has been sent."""
+    """The state of the next payment. A restore may know that it has begun. SENT says that the payment has stood."""
 
 
 class Facts(NamedTuple):
@@ -50,14 +52,15 @@ class Facts(NamedTuple):
     currency: str | None = None
     is_in_outbox: bool = True
     is_retry: bool = False
-    """Whether an operator has asked for this attempt."""
+    """Whether an operator has asked for a payment since the record was last written."""
     has_find: bool = False
     keys_last: float | None = None
     now: int | None = None
-    """Seconds on the database's clock, if `keys_last` needs them."""
+    """Seconds on the database's clock, if `find` or `keys_last` needs them."""
     notices: Sequence[Notice] = ()
     paid_otherwise: str | None = None
     """What the payee may have got in another currency, and is no longer due."""
+    remembered: Remembered = Remembered()
 
 
 class Call(enum.Enum):
@@ -77,6 +80,7 @@ class Answer(enum.Enum):
     CANCELLED = enum.auto()
     REFUSED = enum.auto()
     UNAVAILABLE = enum.auto()
+    NEW_KEY = enum.auto()  # The bank is unavailable, and would repeat that answer under this key.
     ERROR = enum.auto()
 
 
@@ -87,9 +91,17 @@ class Step(NamedTuple):
     """A call of the application's, or the state in which the attempt ends."""
     was_open: bool = False
     """Whether the bank may have had this payment before the attempt."""
+    difference: str | None = None
+    """What is due less what was paid, if the transfer is listed for that."""
+
+
+ENQUEUE_AGAIN = Step(None, State.WAITING)
 
 
 def begin(row: Row, facts: Facts) -> Step:
+    is_ours = facts.due is not None or bool(Decimal(row.amount))
+    if facts.remembered.reopened and not facts.is_in_outbox and is_ours:
+        return ENQUEUE_AGAIN
     notice = notice_of(row, facts)
     if notice and row.state not in PAID:  # so the bank did have it
         row = row._replace(state=State.CONFIRMED, receipt=notice.receipt or None)
@@ -97,25 +109,31 @@ def begin(row: Row, facts: Facts) -> Step:
         return Step(row, Call.RECORD)
     if row.state is State.SENT and notice:
         return Step(row, Call.RETURNED)
-    if row.state is State.SENT and _differs(row, facts):
-        return Step(row._replace(detail=say.OTHER_AMOUNT_DUE(row.amount, facts.due)), State.DIFFERS)
+    if row.state is State.SENT and facts.due is not None:
+        return _list_difference(row, facts, row.amount) or Step(_note_difference(row, facts), State.SENT)
     if row.state is State.SENT:
         return Step(row, State.SENT)
     if row.state is State.DISPUTED:
         return Step(row, State.DISPUTED)
     if not facts.is_in_outbox:
-        return Step(None, State.HELD if row.state is State.HELD else State.FAILED)
+        return Step(None, State.FAILED)
     if row.state not in PERHAPS_PAID:
         return _open(row, facts)
+    if not Decimal(row.amount):  # A restore has lost the amount, so nothing could be booked.
+        return Step(row._replace(state=State.UNDECIDED), State.UNDECIDED)
     row = row._replace(state=State.BEGUN)
     return Step(row, Call.FIND, True) if facts.has_find else _repeat(row, facts, _is_key_known(row, facts))
 
 
 def after(step: Step, facts: Facts, answer: Answer, text: str | None) -> Step:
     """`text` is the call's receipt, or its reason."""
-    row, call, was_open = step
+    row, call, was_open = step.row, step.then, step.was_open
     assert row is not None
-    if answer in (Answer.ERROR, Answer.UNAVAILABLE):
+    if answer is Answer.NEW_KEY:
+        if was_open:  # The earlier request may still be carried out, and this key would never be.
+            return Step(row._replace(state=State.UNDECIDED, detail=text), State.UNDECIDED)
+        row = row._replace(key_number=row.key_number + 1)
+    if answer in (Answer.ERROR, Answer.UNAVAILABLE, Answer.NEW_KEY):
         is_unknown = call is Call.SEND and answer is Answer.ERROR
         state = State.UNSENT if row.state is State.BEGUN and not (was_open or is_unknown) else row.state
         row = row._replace(state=state, sends=row.sends + is_unknown, failures=row.failures + 1, detail=text)
@@ -140,15 +158,32 @@ def booked(step: Step, facts: Facts) -> Row:
         return row._replace(state=State.SENT, detail=None)
     notice = notice_of(row, facts)
     assert notice
-    amount = facts.due if facts.due and Decimal(facts.due) else row.amount
-    verdict = Verdict.PAID_ELSEWHERE.value if notice.sequel is State.CONFIRMED else None
-    following = Row(notice.sequel, amount, row.fence, detail=notice.reason or None, generation=row.generation)
-    if not notice.is_certain and row.receipt and not is_named(row, notice.receipt):
-        detail = say.RETURN_OF_OTHER_ID(notice.receipt, row.receipt, notice.reason)[:1000]
+    following = Row(notice.sequel, row.amount, row.fence, detail=notice.reason or None, generation=row.generation)
+    following = following._replace(currency=row.currency, payment=row.payment + 1)
+    needs_its_id = row.receipt or is_upheld(row.payment - 1, facts.notices)
+    if not notice.is_certain and needs_its_id and not is_named(row, notice.receipt):
+        detail = say.RETURN_OF_OTHER_ID(notice.receipt, row.receipt or "none", notice.reason)[:1000]
         following = following._replace(state=State.DISPUTED, detail=detail)
-    if following.state is State.DISPUTED:  # the payment may stand
-        following = following._replace(amount=row.amount, receipt=row.receipt)
-    return following._replace(currency=row.currency, payment=row.payment + 1, verdict=verdict)
+    if following.state is State.DISPUTED or is_upheld(row.payment, facts.notices):  # The payment may stand.
+        following = following._replace(receipt=row.receipt)
+    elif facts.due and Decimal(facts.due):
+        following = following._replace(amount=facts.due)
+    if following.state is State.CONFIRMED:
+        following = following._replace(verdict=Verdict.PAID_ELSEWHERE.value)
+    return _as_remembered(following, facts.remembered)
+
+
+def _as_remembered(row: Row, remembered: Remembered) -> Row:
+    """After a restore, the record catches up with a payment of which only the coordinator has the amount and the key."""
+    if remembered.payment != row.payment:
+        return row
+    unknown_amount = "0" if row.state is State.BEGUN else row.amount
+    return row._replace(amount=remembered.amount or unknown_amount, key_number=remembered.key_number)
+
+
+def is_upheld(payment: int, notices: Sequence[Notice]) -> bool:
+    """Whether an operator has found that the payment has not come back. The record then has it under the next number."""
+    return any(one.payment == payment and one.sequel is State.SENT for one in notices)
 
 
 def is_named(row: Row, receipt: str) -> bool:
@@ -157,32 +192,41 @@ def is_named(row: Row, receipt: str) -> bool:
 
 
 def notice_of(row: Row, facts: Facts) -> Notice | None:
-    """A payment's keys share its reference. So if it has had several, a notice may be about one that was refused."""
-    is_by_bank = row.verdict != Verdict.PAID_ELSEWHERE.value
-    is_plain = is_by_bank and (row.key_number == 0 or (row.state in PAID and not row.receipt))
-    own = sorted((one for one in facts.notices if one.payment == row.payment), key=lambda one: not one.is_certain)
-    return next((one for one in own if one.is_certain or is_plain or is_named(row, one.receipt)), None)
+    """The notice that applies to the record's present payment.
+
+    A payment's keys share its reference. So if it has had several, a notice may be about one that was refused, and
+    does not prove that the bank has had the payment.
+    """
+    own = [one for one in facts.notices if one.payment == row.payment and one.sequel is not State.SENT]
+    fitting = [one for one in own if one.is_certain] + [one for one in own if is_named(row, one.receipt)]
+    is_by_bank = row.verdict != Verdict.PAID_ELSEWHERE.value or is_upheld(row.payment - 1, facts.notices)
+    if is_by_bank and (row.key_number == 0 or row.state in PAID):
+        fitting += own
+    return fitting[0] if fitting else None
 
 
 def _open(row: Row, facts: Facts) -> Step:
     """The bank certainly does not have the payment."""
     if row.state is State.RETURNED and not facts.is_retry:
         return Step(row, State.RETURNED)
-    if facts.due is None or not Decimal(facts.due):
-        return Step(None, State.WITHHELD if facts.due is None else State.SENT)
-    was_refused = row.state is State.REFUSED and Decimal(row.amount) > 0
-    row = row._replace(amount=facts.due, currency=facts.currency)
+    if facts.due is None:
+        return Step(None, State.WITHHELD)
+    if not Decimal(facts.due):
+        return _list_difference(row, facts, "0") or Step(None, State.SENT)
+    needs_retry = row.state is State.REFUSED and (Decimal(row.amount) >= 0 or facts.remembered.stopped)
+    if needs_retry and not facts.is_retry:  # The payee may have been paid by other means.
+        return Step(row._replace(amount=facts.due) if Decimal(facts.due) > 0 else row, State.REFUSED)
+    row = row._replace(amount=facts.due, currency=facts.currency, receipt=None)
     if Decimal(facts.due) < 0:
         return Step(row._replace(state=State.REFUSED, detail=say.AMOUNT_NEGATIVE()), State.REFUSED)
-    if was_refused and not facts.is_retry:  # the payee may have been paid by other means
-        return Step(row, State.REFUSED)
     if row.state in (State.REFUSED, State.DENIED):  # a bank would replay its stored answer
         row = row._replace(key_number=row.key_number + 1, sends=0, failures=0)
-    row = row._replace(state=State.HELD if row.state is State.HELD else State.UNSENT)
-    if facts.paid_otherwise:
-        detail = say.OTHER_AMOUNT_DUE(facts.paid_otherwise, " ".join(filter(None, [facts.due, facts.currency])))
-        return Step(row._replace(state=State.UNSENT, detail=detail), State.DIFFERS)
-    return Step(row, Call.HOLD)
+    unsent = row._replace(state=State.UNSENT)
+    if facts.paid_otherwise or (facts.remembered.stopped and facts.remembered.booked):
+        return _list_difference(unsent, facts, "0") or Step(unsent, State.DROPPED)
+    if facts.remembered.stopped:
+        return Step(unsent._replace(detail=say.TRANSFER_STOPPED()), State.DROPPED)
+    return Step(row if row.state is State.HELD else unsent, Call.HOLD)
 
 
 def _after_hold(row: Row, facts: Facts, answer: Answer, reason: str | None, was_open: bool) -> Step:
@@ -200,11 +244,11 @@ def _after_hold(row: Row, facts: Facts, answer: Answer, reason: str | None, was_
 
 def _repeat(row: Row, facts: Facts, is_safe: bool) -> Step:
     """The bank may have the payment. `is_safe`: it has said that it does not, or it remembers the key."""
-    if not is_safe or facts.due is None or _differs(row, facts) or row.sends >= SENDS_MAX:
+    if not is_safe or facts.remembered.stopped or facts.due is None or _differs(row, facts) or row.sends >= SENDS_MAX:
         return Step(row._replace(state=State.UNDECIDED), State.UNDECIDED)
-    if Decimal(row.amount) <= 0:  # a restore marks each transfer as begun, also one that was refused for this
+    if Decimal(row.amount) < 0:  # A restore may have marked it as begun before a Sender could refuse it.
         return Step(row._replace(state=State.REFUSED, detail=say.AMOUNT_NEGATIVE()), State.REFUSED)
-    if facts.paid_otherwise:  # or one that was listed for this
+    if facts.paid_otherwise:  # The same holds for one that a Sender would have listed.
         return Step(row._replace(state=State.UNDECIDED), State.UNDECIDED)
     return Step(row, Call.HOLD, True)
 
@@ -214,6 +258,31 @@ def _is_key_known(row: Row, facts: Facts) -> bool:
     if facts.keys_last is None or facts.now is None or row.keyed_at is None:
         return False
     return 0 <= facts.now - row.keyed_at < facts.keys_last / 2
+
+
+def _list_difference(row: Row, facts: Facts, paid: str) -> Step | None:
+    """None if the payment and what an operator has booked for later periods add up to what is due."""
+    assert facts.due is not None
+    difference, booked = _EXACT.subtract(Decimal(facts.due), Decimal(paid)), facts.remembered.booked
+    if booked is None and row.detail and (row.state is State.SENT or difference):
+        booked = UNKNOWN  # It may have been listed and dismissed in an earlier installation.
+    if booked != UNKNOWN and Decimal(booked or 0) == difference:
+        return None
+    if facts.paid_otherwise:
+        detail = say.OTHER_AMOUNT_DUE(facts.paid_otherwise, " ".join(filter(None, [facts.due, facts.currency])))
+    else:
+        detail = say.OTHER_AMOUNT_DUE(paid, facts.due)
+    if booked == UNKNOWN:
+        detail = say.DIFFERENCE_PERHAPS_BOOKED(detail, f"{difference:f}")
+    elif booked is not None:
+        left = _EXACT.subtract(difference, Decimal(booked))
+        detail = say.DIFFERENCE_PARTLY_BOOKED(detail, f"{difference:f}", booked, f"{left:f}")
+    return Step(row._replace(detail=detail), State.DIFFERS, difference=f"{difference:f}")
+
+
+def _note_difference(row: Row, facts: Facts) -> Row:
+    """A release enqueues a sent transfer only if it has a detail or another amount, so a booked difference keeps one."""
+    return row._replace(detail=say.OTHER_AMOUNT_DUE(row.amount, facts.due) if _differs(row, facts) else None)
 
 
 def _differs(row: Row, facts: Facts) -> bool:

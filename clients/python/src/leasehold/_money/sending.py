@@ -2,9 +2,11 @@
 
 import hashlib
 import inspect
+import time
 import traceback
 import uuid
 from collections.abc import Callable, Mapping
+from datetime import datetime, timezone
 from decimal import Decimal
 from typing import Any, NamedTuple, NoReturn
 
@@ -18,11 +20,13 @@ from .._link.kafka import log
 from .._wire import Json, encode, fields, reason_of
 from . import decision, names, tables
 from .decision import Answer, Call, Facts, Row, Step
+from .remembered import Remembered
 from .states import PAID, PERHAPS_PAID, State
 from .tables import Transfers
 from .transfer import BankUnavailable, Transfer, TransferCancelled, TransferRefused
 
 DELAY_MAX_S, HOLD_FIRST_S, HOLD_MAX_S = 300, 2, 900
+CLOCK_MARGIN_S = 300  # The bank's clock may be behind ours.
 _FAILURES = ("failed", "canceled", "cancelled", "rejected", "declined", "denied", "error")
 _REASONS = {
     State.REFUSED: say.TRANSFER_REFUSED(),
@@ -33,6 +37,7 @@ _REASONS = {
     State.HELD: say.TRANSFER_HELD(),
     State.WITHHELD: say.TRANSFER_WITHHELD(),
     State.DROPPED: say.TRANSFER_CANCELLED(),
+    State.WAITING: say.TRANSFER_ENQUEUED_AGAIN(),
     State.FAILED: say.TRANSFER_NOT_FROM_OUTBOX(),
 }
 
@@ -66,6 +71,7 @@ class Sending:
         """Why the item is put off, without the user's text."""
 
     def run(self) -> Json | None:
+        self._item._ending_fields = {}
         try:
             step = self._begin()
         except _OtherPayee as refusal:
@@ -76,6 +82,8 @@ class Sending:
             if step.then not in (Call.RECORD, Call.RETURNED) and step.row not in (None, self._stored):
                 with self._transactions.begin(self._item._attempt) as opened:
                     self._write(opened.driver, step.row)
+        if "transfer" in self._item.payload and step.then is not State.FAILED:
+            self._item._ending_fields = {"transfer": self._report(step)}
         return self._end(step.then, step.row)
 
     def _begin(self) -> Step:
@@ -115,17 +123,21 @@ class Sending:
         currency = names.currency_of(self._key, plan)
         is_payable = bool(due and Decimal(due)) and row.state not in PAID
         others = names.siblings(self._key, currency, released) if is_payable else []
+        remembered = Remembered.of(item.payload)
         self._facts = Facts(
-            due,
-            currency,
-            is_in_outbox,
-            row.generation == item.generation and item.attempt == 1,
-            options.find is not None,
-            options.keys_last,
-            table.read_clock() if options.keys_last else None,
-            table.read_notices(self._key) if is_noticed else (),
-            next(filter(None, (self._find_paid_otherwise(table, other) for other in others)), None),
+            due=due,
+            currency=currency,
+            is_in_outbox=is_in_outbox,
+            is_retry=remembered.is_retry_after(row.fence),
+            has_find=options.find is not None,
+            keys_last=options.keys_last,
+            now=table.read_clock() if options.keys_last or options.find else None,
+            notices=table.read_notices(self._key) if is_noticed else (),
+            paid_otherwise=next(filter(None, (self._find_paid_otherwise(table, other) for other in others)), None),
+            remembered=remembered,
         )
+        if row.fence == 0 and row.currency is None and "/" in self._key:  # leasectl may not have known the currency.
+            return row._replace(currency=currency)
         return row
 
     def _find_paid_otherwise(self, table: Transfers, key: str) -> str | None:
@@ -138,11 +150,24 @@ class Sending:
         if step.row:
             outbox.current().begin_one(driver, self._item.kind, self._item.name)  # which makes the commit durable
             self._write(driver, step.row)
-        if step.then is State.HELD:  # its item ends, so that it takes no place among the forwarder's open rows
-            delay = min(HOLD_FIRST_S * 2 ** min(step.row.failures, 30), HOLD_MAX_S) if step.row else 0
-            row = step.row or self._stored or Row()
-            payload = names.payload_of(row.amount, self._seal, row.currency) | {"held": True}
-            outbox.current().store(driver, self._item.kind, [self._item.name], encode(payload).decode(), delay)
+        if step is decision.ENQUEUE_AGAIN:
+            self._enqueue(driver, self._payload(), 0)
+        elif (
+            step.row and step.then is State.HELD
+        ):  # Its item ends, so it takes no place among the forwarder's open rows.
+            delay = min(HOLD_FIRST_S * 2 ** min(step.row.failures, 30), HOLD_MAX_S)
+            self._enqueue(driver, self._payload() | {"held": True}, delay)
+
+    def _payload(self) -> Json:
+        """For the transfer's next item. While no amount is due, it repeats the present one."""
+        last = self._item.payload
+        if self._facts.due is None:
+            return names.payload_of(last["amount"], last["seal"], last.get("currency"))
+        currency = self._facts.currency if Decimal(self._facts.due) else None
+        return names.payload_of(self._facts.due, self._seal, currency)
+
+    def _enqueue(self, driver: Any, payload: Json, delay: float) -> None:
+        outbox.current().store(driver, self._item.kind, [self._item.name], encode(payload).decode(), delay)
 
     def _hold(self, opened: Open, step: Step) -> Step:
         try:
@@ -165,6 +190,8 @@ class Sending:
         except Exception as error:
             if is_sending and isinstance(error, TransferRefused):
                 return decision.after(step, self._facts, Answer.REFUSED, _detail_of(error))
+            if is_sending and isinstance(error, BankUnavailable) and error.new_key:
+                return self._fail(step, Answer.NEW_KEY, error)
             return self._fail(step, Answer.UNAVAILABLE if isinstance(error, BankUnavailable) else Answer.ERROR, error)
         return decision.after(step, self._facts, Answer.OK if receipt or is_sending else Answer.NONE, receipt)
 
@@ -206,6 +233,14 @@ class Sending:
         detail = self._failure if isinstance(error, _UnusableReceipt) else _detail_of(error)
         return decision.after(step, self._facts, answer, detail)
 
+    def _report(self, step: Step) -> Json:
+        """The coordinator's copy of the record. The receipt and the detail stay in the application's database."""
+        row = self._stored or Row()
+        copied = ("amount", "currency", "payment", "key_number", "keyed_at", "verdict")
+        return fields(
+            state=row.state.value, difference=step.difference, **{name: getattr(row, name) for name in copied}
+        )
+
     def _end(self, state: State, row: Row | None) -> Json | None:
         if state is State.SENT:
             return None if row else {"nothing_due": True}
@@ -213,7 +248,9 @@ class Sending:
             put_off(self._item, min(2 ** min(row.failures - 1, 30), DELAY_MAX_S), self._failure)
         is_negative = state is State.REFUSED and row and Decimal(row.amount) < 0
         reason = say.AMOUNT_NEGATIVE() if is_negative else _REASONS[state]
-        (log.info if state is State.HELD else log.warning)("%s has ended: %s", self._item, reason)
+        if state is State.DROPPED and self._facts.remembered.stopped:
+            reason = say.TRANSFER_STOPPED()
+        (log.info if state in (State.HELD, State.WAITING) else log.warning)("%s has ended: %s", self._item, reason)
         code, payment = None if state is State.FAILED else state.value, row and row.payment > 1 and row.payment
         self._item._give_up("fail", fields(reason=reason, retry=False, code=code, payment=payment or None))
         return None
@@ -223,7 +260,9 @@ class Sending:
         reference = names.reference_of(self._item.name, row.payment)
         key = uuid.UUID(bytes=hashlib.sha256(f"{row.key_number} {reference}".encode()).digest()[:16], version=4)
         payee, period = names.payee_of(self._key, row.currency), self._run.rpartition("/")[2]
-        return Transfer(reference, period, payee, Decimal(row.amount), str(key), row.currency)
+        since = min(filter(None, [row.keyed_at, self._facts.remembered.sendable_since, time.time()]))
+        earliest_send = datetime.fromtimestamp(since - CLOCK_MARGIN_S, timezone.utc)
+        return Transfer(reference, period, payee, Decimal(row.amount), str(key), row.currency, earliest_send)
 
     def _write(self, driver: Any, row: Row | None) -> None:
         if row and not Transfers(driver, self._run).write(self._key, self._stored, row, self._is_outdated):

@@ -9,7 +9,7 @@ from .. import _backend
 from .._db import sql
 from .._job.record import Row as JobRow
 from .._wire import Json, parse_object
-from .decision import Notice, Row
+from .decision import NOTICE_ID_CHARACTERS, Notice, Row
 from .states import PAID, PERHAPS_PAID, State
 
 PAGE = 1000
@@ -152,6 +152,20 @@ class Transfers:
             Notice(payment, receipt, reason, by is not None, State(sequel) if sequel else State.RETURNED)
             for payment, receipt, reason, by, sequel in self._ask(f"{query} ORDER BY payment, receipt", payee)
         ]
+
+    def find_payments(self, receipt: str) -> dict[str, int]:
+        """The name and the payment of each transfer, in any period, that has had this id. It reads both tables whole.
+
+        A disputed record has the id of its previous payment.
+        """
+        query = (
+            f"SELECT run, payee, CASE state WHEN 'disputed' THEN payment - 1 ELSE payment END FROM {self._records} "
+            f"WHERE receipt = %s AND state IN ('sent', 'confirmed', 'disputed') "
+            f"UNION SELECT run, payee, payment FROM {self._returns} WHERE receipt = %s ORDER BY 3"
+        )
+        found = sql.texts(self._driver, query, receipt, receipt[:NOTICE_ID_CHARACTERS])
+        prefix = _backend.current.job_prefix
+        return {f"{run.removeprefix(prefix)}/{key}": payment for run, key, payment in found if run.startswith(prefix)}
 
     def read_seal(self) -> str | None:
         """That of the copy."""

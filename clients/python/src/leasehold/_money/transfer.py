@@ -1,6 +1,7 @@
 """A transfer as the application's functions see it, and what they can answer."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from datetime import datetime, timezone
 from decimal import Decimal
 
 
@@ -9,7 +10,17 @@ class TransferRefused(Exception):
 
 
 class BankUnavailable(Exception):
-    """`send` raises it if the request certainly was not carried out, and the same one may succeed later."""
+    """`send` raises it if the request certainly was not carried out, and a later one may succeed.
+
+    Pass `new_key=True` if the bank would repeat this answer under the same idempotency key. The next attempt then has
+    a new key. If an earlier request may still be carried out, a person decides instead.
+    """
+
+    new_key: bool = False
+
+    def __init__(self, *args: object, new_key: bool = False) -> None:
+        super().__init__(*args)
+        self.new_key = new_key
 
 
 class TransferCancelled(Exception):
@@ -30,3 +41,5 @@ class Transfer:
     """The idempotency key, a UUID. It changes only when the transfer is known not to have been made."""
     currency: str | None = None
     """As it was sealed. None if the seal names no currency."""
+    earliest_send: datetime = field(default_factory=lambda: datetime.now(timezone.utc), compare=False, repr=False)
+    """For `find`: the bank has not got this payment before that time. Search from then until now."""

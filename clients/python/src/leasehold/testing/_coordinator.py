@@ -55,6 +55,7 @@ class Record:
     _accepted_by: str | None = field(default=None, repr=False)
     _dismissed_by: str | None = field(default=None, repr=False)  # its doubts
     _code: str | None = field(default=None, repr=False)  # of its last failure, or of an operator's close
+    _remembered: Json = field(default_factory=dict, repr=False)  # for the grants of a transfer that was retried
 
 
 class Report(NamedTuple):
@@ -141,6 +142,8 @@ class Coordinator:
         record._grant = fields(kind=record.kind, lease=record.name, holder=holder, fence=next(self._fences))
         record._grant |= fields(claim_id=str(uuid.uuid4()), token="", payload=record.payload, step=record.step)
         record._grant |= fields(attempt=record.attempt, generation=record.generation, until=record._until)
+        if record._remembered:
+            record._grant["payload"] = (record.payload or {}) | {"transfer": record._remembered}
         return dict(record._grant)
 
     def expire(self, record: Record) -> None:
@@ -222,6 +225,8 @@ class Coordinator:
             return {"outcome": "retried"}
         if record and record.is_item and record.state in FINAL and "accept" not in data:
             record.state, record._grant, record.attempt, record._due = "ready", {}, 0, -math.inf
+            if {"seal", "amount"} <= (record.payload or {}).keys():
+                record._remembered = {"reopened": True, "retried_after": next(self._fences)}
             return {"outcome": "retried"}
         if not record or "accept" in data or record.state not in FINAL or record._code == CLOSED:
             return {"outcome": "out_of_step", "state": record.state} if record else {"outcome": "unknown"}
@@ -244,6 +249,8 @@ class Coordinator:
     def _begin_generation(self, kind: str, name: str, last: Record | None, is_item: bool, data: Json) -> Record:
         record = Record(kind, name, is_item, "ready" if is_item else "free", data.get("payload"))
         record.generation = last.generation + 1 if last else 1
+        if last and last._code == "waiting":
+            record._remembered = last._remembered
         self.records[kind, name] = record
         return record
 

@@ -235,7 +235,7 @@ class Kit:
         """Also returns the grant of each record."""
         with self._coordinator.lock:
             grants = [self._coordinator.grant(record, "test", _DAY.ttl * 1000) for record in records]
-        grant = grants[-1] | {"payload": check_payload(records[-1].payload) or {}}
+        grant = grants[-1] | {"payload": check_payload(grants[-1].get("payload")) or {}}
         if is_bundle:
             listed = [{"lease": record.name, "payload": check_payload(record.payload)} for record in records]
             grant |= {"lease": f"bundle-{grant['fence']}", "count": len(listed), "payload": {"items": listed}}

@@ -12,7 +12,7 @@ from .._wire import Json, fields
 from ._coordinator import Coordinator
 
 Key = tuple[str, str]
-_DISMISSED = (State.HELD.value, State.WITHHELD.value, State.DROPPED.value)
+_DISMISSED = (State.HELD.value, State.WITHHELD.value, State.DROPPED.value, State.WAITING.value)
 
 
 @dataclass

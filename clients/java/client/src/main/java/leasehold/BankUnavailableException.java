@@ -5,8 +5,27 @@ import leasehold.internal.money.ConnectErrors;
 
 /** A {@link Sender}'s {@code send} throws it if the request certainly was not carried out, and may succeed later. */
 public final class BankUnavailableException extends RuntimeException {
+    private final boolean needsNewKey;
+
     public BankUnavailableException(@Nullable String message) {
+        this(message, false);
+    }
+
+    private BankUnavailableException(@Nullable String message, boolean needsNewKey) {
         super(message);
+        this.needsNewKey = needsNewKey;
+    }
+
+    /**
+     * For an answer that the bank would repeat under the same idempotency key. The next attempt has a new key. If an
+     * earlier request may still be carried out, a person decides instead.
+     */
+    public static BankUnavailableException withNewKey(@Nullable String message) {
+        return new BankUnavailableException(message, true);
+    }
+
+    public boolean needsNewKey() {
+        return needsNewKey;
     }
 
     /**

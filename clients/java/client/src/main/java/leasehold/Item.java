@@ -25,6 +25,8 @@ public final class Item extends Lease {
     record Verdict(String verb, ObjectNode data) {}
 
     volatile Verdict verdict;
+    /** What a Sender tells the coordinator with any ending, or null. */
+    volatile JsonNode transferReport;
     /** From this time on, a plain handler is given no further item of this bundle. */
     volatile long stopAt = Long.MAX_VALUE;
     private volatile boolean isRecorded;
@@ -167,6 +169,7 @@ public final class Item extends Lease {
     }
 
     JsonNode toJson() {
-        return Wire.item(grant).setAll(verdict.data);
+        ObjectNode json = Wire.item(grant).setAll(verdict.data);
+        return transferReport == null ? json : json.set("transfer", transferReport);
     }
 }

@@ -114,17 +114,18 @@ public final class Outbox {
     /**
      * Notes that the bank has returned a payment of this kind of transfers. {@code reference} is the one that
      * {@code send} gave the bank, and {@code receipt} is the bank's id of the payment. A notice may be repeated, and
-     * may come at any time. A worker then calls {@link Sender#returned} once, and lists the transfer.
+     * may come at any time. A worker then calls {@link Sender#returned} once, and lists the transfer. If the
+     * reference is null or a shortened one, the payment is found by its id.
      *
-     * @throws IllegalArgumentException if no transfer in this database has the reference
+     * @throws IllegalArgumentException unless the notice names one transfer in this database
      */
-    public void recordReturn(Connection connection, String reference, String receipt, @Nullable String reason)
+    public void recordReturn(Connection connection, @Nullable String reference, String receipt, @Nullable String reason)
             throws SQLException {
         check(connection, List.of());
         new Returns(this, client.backend.transferTables()).record(connection, reference, receipt, reason);
     }
 
-    public void recordReturn(String reference, String receipt, @Nullable String reason) {
+    public void recordReturn(@Nullable String reference, String receipt, @Nullable String reason) {
         inTransaction(connection -> {
             recordReturn(connection, reference, receipt, reason);
             return null;

@@ -2,6 +2,7 @@ package leasehold;
 
 import java.sql.Connection;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -23,6 +24,13 @@ public final class Sender implements Handler<Item, Exception> {
     public interface BankCall {
         /** Returns the bank's receipt, or null. */
         @Nullable String call(Transfer transfer) throws Exception;
+    }
+
+    /** It runs outside any transaction. */
+    @FunctionalInterface
+    public interface DatedLookup {
+        /** Returns the bank's receipt, or null. The bank has not got the payment before {@code earliestSend}. */
+        @Nullable String find(Transfer transfer, Instant earliestSend) throws Exception;
     }
 
     /** In Spring, repositories and templates are in the same transaction as the connection. */
@@ -47,7 +55,7 @@ public final class Sender implements Handler<Item, Exception> {
     /** A copy is changed before it is published. */
     private static final class Settings implements Cloneable {
         BankCall send;
-        BankCall find;
+        DatedLookup find;
         Hold hold = (connection, transfer) -> null;
         Recorder recorder = (connection, transfer, receipt) -> { };
         ReturnRecorder returned = (connection, transfer, reason) -> { };
@@ -86,6 +94,12 @@ public final class Sender implements Handler<Item, Exception> {
      * {@link #keysLast}, a person decides each transfer whose result is unknown.
      */
     public Sender find(BankCall lookup) {
+        Objects.requireNonNull(lookup);
+        return findSince((transfer, earliestSend) -> lookup.call(transfer));
+    }
+
+    /** As {@link #find}, for a bank that looks up by day. Ask about each day from the given time until now. */
+    public Sender findSince(DatedLookup lookup) {
         return new Sender(own, next -> next.find = Objects.requireNonNull(lookup));
     }
 
@@ -151,15 +165,17 @@ public final class Sender implements Handler<Item, Exception> {
                 names[1] + "/" + names[2]);
         var options = new Sending.Options(own.send, own.find, own.hold, own.recorder, own.returned, own.keysLastS,
                 own.payee);
+        item.transferReport = null;
         end(item, new Sending(item, history, client.backend.transferTables(), options).run());
     }
 
     private static void end(Item item, Sending.End end) {
-        if (end.state() == TransferState.WAITING) { // it uses no attempt, so no transfer dies of an outage
+        item.transferReport = end.report();
+        if (end.delayS() > 0) { // it uses no attempt, so no transfer dies of an outage
             Link.LOG.warn("{} is put off: {}", item, end.reason());
             item.later(Duration.ofSeconds(end.delayS()), end.reason());
         } else if (end.state() != TransferState.SENT) {
-            if (end.state() != TransferState.HELD) {
+            if (end.state() != TransferState.HELD && end.state() != TransferState.WAITING) {
                 Link.LOG.warn("{} has ended: {}", item, end.reason());
             }
             var failure = Wire.failure(end.reason(), false);

@@ -116,6 +116,10 @@ final class Decisions {
         row.until = row.grantedAt + ttlMs;
         ObjectNode grant = row.describe().put("token", "test").put("attempt", row.attempt);
         grant.put("generation", row.generation).put("traceparent", row.traceparent);
+        if (row.remembered != null) {
+            ObjectNode payload = row.payload.deepCopy();
+            return grant.set("payload", payload.set("transfer", row.remembered));
+        }
         return row.payload == null ? grant : grant.set("payload", row.payload);
     }
 

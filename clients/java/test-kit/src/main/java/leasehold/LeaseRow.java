@@ -32,6 +32,8 @@ final class LeaseRow {
     String code;
     /** Whether an operator has retried it since it was last finished. */
     boolean isReopened;
+    /** What the grants of a transfer say about its retry, or null. */
+    JsonNode remembered;
     /** The operators who have accepted a change for its next attempt, and dismissed its doubts. */
     String acceptedBy;
     String dismissedBy;
@@ -71,6 +73,7 @@ final class LeaseRow {
         generation = number;
         attempt = 0;
         step = null;
+        remembered = "waiting".equals(code) ? remembered : null;
         code = null;
         isReopened = false;
         result = null;

@@ -20,8 +20,8 @@ import leasehold.internal.money.TransferState;
 
 /** Takes the place of the outboxes and their forwarder. It uses the backend's monitor. */
 final class MemoryOutbox extends OutboxTable {
-    private static final Set<String> DISMISSED =
-            Set.of(TransferState.HELD.text(), TransferState.WITHHELD.text(), TransferState.DROPPED.text());
+    private static final Set<String> DISMISSED = Set.of(TransferState.HELD.text(), TransferState.WITHHELD.text(),
+            TransferState.DROPPED.text(), TransferState.WAITING.text());
 
     /** A withdrawal is never due. */
     private record Row(String kind, String key, JsonNode payload, long due, Thread writer) {

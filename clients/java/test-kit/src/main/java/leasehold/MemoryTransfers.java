@@ -115,6 +115,20 @@ final class MemoryTransfers extends TransferTables {
         return notices.getOrDefault(run + "/" + payee, List.of());
     }
 
+    @Override
+    public synchronized Map<String, Integer> findPayments(Connection connection, String receipt) {
+        Map<String, Integer> payments = new HashMap<>();
+        notices.forEach((name, own) -> own.stream().filter(notice -> notice.receipt().equals(receipt))
+                .forEach(notice -> payments.put(name, notice.payment())));
+        records.forEach((run, rows) -> rows.forEach((payee, row) -> {
+            if (receipt.equals(row.receipt())) {
+                boolean isDisputed = row.state() == TransferState.DISPUTED;
+                payments.put(run + "/" + payee, isDisputed ? row.payment() - 1 : row.payment());
+            }
+        }));
+        return payments;
+    }
+
     /** The transaction is the application's, and not a job's. */
     @Override
     public synchronized void addNotice(Connection connection, String run, String payee, Notice notice) {

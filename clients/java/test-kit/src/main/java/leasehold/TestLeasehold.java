@@ -169,6 +169,9 @@ public final class TestLeasehold implements AutoCloseable {
             row.attempt = row.isItem ? 0 : row.attempt;
             row.code = null;
             row.isReopened = true;
+            if (row.isItem && row.payload != null && row.payload.has("seal") && row.payload.has("amount")) {
+                row.remembered = Wire.object().put("reopened", true).put("retried_after", row.fence);
+            }
         }
     }
 

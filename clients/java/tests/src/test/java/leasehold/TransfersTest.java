@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.net.ConnectException;
@@ -20,6 +21,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import leasehold.internal.basis.Digests;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.link.Wire;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
@@ -29,7 +31,15 @@ class TransfersTest {
     private static final String REFERENCE = Payroll.RUN + "/ann";
     private static final Duration KEYS_LAST = Duration.ofDays(1);
     private static final Map<String, Exception> ERRORS = Map.of("refused", new TransferRefusedException("closed"),
-            "unavailable", new BankUnavailableException("down"), "error", new IOException());
+            "unavailable", new BankUnavailableException("down"), "error", new IOException(),
+            "closed", BankUnavailableException.withNewKey("outside business hours"));
+    /** What the coordinator remembers. The record has the fence 1. */
+    private static final Map<String, JsonNode> REMEMBERED = Map.of(
+            "retried", Wire.object().put("reopened", true).put("retried_after", 1),
+            "used", Wire.object().put("reopened", true).put("retried_after", 0),
+            "stopped", Wire.object().put("stopped", true),
+            "booked", Wire.object().put("booked", "10"),
+            "unknown", Wire.object().put("booked", "unknown"));
 
     @TestFactory
     Stream<DynamicTest> transfers() {
@@ -127,6 +137,34 @@ class TransfersTest {
     }
 
     @Test
+    void aNoticeWithoutTheWholeReferenceFindsTheOnePaymentWithItsId() {
+        try (var payroll = new Payroll()) {
+            payroll.seal("ann 70; bo 1; cy 1", "amount");
+            payroll.release();
+            Sender sender = new Sender(transfer -> "r-" + transfer.amount().intValue());
+            payroll.send(sender);
+            var refusal = assertThrows(IllegalArgumentException.class, () -> payroll.notice(null, "r-1", null));
+            assertTrue(refusal.getMessage().startsWith("several payments"));
+            for (String reference : new String[] {null, "3f2a9c"}) {
+                payroll.notice(reference, "r-70", null);
+                payroll.send(sender);
+                assertEquals(List.of("returned", "sent", "sent"),
+                        payroll.query("SELECT state FROM leasehold_transfer ORDER BY payee"));
+            }
+        }
+    }
+
+    @Test
+    void findIsToldWhenTheLostRequestMayHaveLeft() {
+        afterRelease(payroll -> {
+            storeRecord(payroll, "begun old", 0);
+            payroll.send(new Sender(payroll::accept)
+                    .findSince((transfer, since) -> Duration.between(since, Instant.now()).toHours() + " hours"));
+            assertEquals(List.of("12 hours"), payroll.query("SELECT receipt FROM leasehold_transfer"));
+        });
+    }
+
+    @Test
     void aPeriodThatWasSealedWithAnotherPayeeReachesNoFunction() {
         afterRelease(payroll -> {
             assertEquals("", payroll.send(new Sender(payroll::accept).payee("note")));
@@ -172,22 +210,26 @@ class TransfersTest {
         } else if (due.equals("unsent")) {
             payroll.query("UPDATE leasehold_due SET payee = 'ann', amount = '70'");
             payroll.send();
-            payroll.backend.decisions.obtain("transfers", REFERENCE, true);
+            payroll.backend.decisions.obtain("transfers", REFERENCE, true).payload = Wire.object();
         }
         if (!record.equals("-")) {
-            storeRecord(payroll, record, 0);
+            storeRecord(payroll, record, 1);
         }
+        payroll.kit.forward("transfers");
+        payroll.backend.decisions.rows.get("transfers/" + REFERENCE).remembered = RuleTables.words(record).stream()
+                .filter(REMEMBERED::containsKey).findFirst().map(REMEMBERED::get).orElse(null);
         List<String> calls = new ArrayList<>();
         payroll.send(senderOf(found, answer, calls));
 
         calls.addAll(payroll.query("SELECT period FROM statement ORDER BY 1 DESC"));
-        List<String> after = payroll.query("SELECT state, amount, payment FROM leasehold_transfer").stream()
+        List<String> after = payroll.query("SELECT state, amount, payment, key_number FROM leasehold_transfer").stream()
                 .map(row -> row.split(" ")).map(row -> row[0]
                         + (new BigDecimal(row[1]).compareTo(new BigDecimal(amount)) == 0 ? "" : " other")
-                        + Map.of("1", "", "2", " second", "3", " third").get(row[2])).toList();
+                        + Map.of("1", "", "2", " second", "3", " third").get(row[2])
+                        + (answer.equals("closed") && !row[3].equals("0") ? " rekeyed" : "")).toList();
         String code = payroll.item.verdict.data().path("code").asText("");
-        return List.of(RuleTables.cellOf(calls), RuleTables.cellOf(after),
-                (payroll.kit.state("transfers", REFERENCE).replace("ready", "later") + " " + code).strip());
+        var state = Map.of("finish", "finished", "release", "later", "fail", "dead").get(payroll.item.verdict.verb());
+        return List.of(RuleTables.cellOf(calls), RuleTables.cellOf(after), (state + " " + code).strip());
     }
 
     private static Sender senderOf(String found, String answer, List<String> calls) {
@@ -231,19 +273,22 @@ class TransfersTest {
                 .filter(values::containsKey).findFirst().map(values::get).orElse(otherwise);
         long now = Instant.now().getEpochSecond();
         boolean isNoticed = words.contains("noticed") || words.contains("certain") || words.contains("resent");
-        int payment = words.contains("second") ? 2 : 1;
-        payroll.query("INSERT INTO leasehold_transfer (run, payee, state, amount, sends, generation, fence, "
+        int payment = words.contains("second") || words.contains("upheld") ? 2 : 1;
+        payroll.query("INSERT INTO leasehold_transfer (run, payee, state, amount, sends, detail, fence, "
                 + "key_number, failures, receipt, payment, keyed_at, verdict, noticed) "
                 + "VALUES (?, 'ann', ?, ?, ?, ?, ?, ?, 0, ?, ?, ?, ?, ?)", Payroll.RUN, words.get(0),
-                choose.apply(Map.of("other", "60", "negative", "-5"), "70"), choose.apply(Map.of("spent", 25), 0),
-                choose.apply(Map.of("earlier", 0), 1), fence, choose.apply(Map.of("rekeyed", 1), 0),
+                choose.apply(Map.of("other", "60", "negative", "-5", "lost", "0"), "70"),
+                choose.apply(Map.of("spent", 25), 0),
+                choose.apply(Map.of("listed", "70 was sent, and 80 is due"), null), fence,
+                choose.apply(Map.of("rekeyed", 1), 0),
                 choose.apply(Map.of("same", "r-notice", "own", "r-own"), null), payment,
                 choose.apply(Map.of("young", now - 60, "old", now - KEYS_LAST.toSeconds() / 2 - 60,
                         "future", now + 3600), null),
-                choose.apply(Map.of("elsewhere", "paid_elsewhere"), null), isNoticed || payment == 2 ? 1 : 0);
+                choose.apply(Map.of("elsewhere", "paid_elsewhere", "upheld", "paid_elsewhere"), null),
+                isNoticed || payment == 2 ? 1 : 0);
         String notice = "INSERT INTO leasehold_return VALUES (?, 'ann', ?, ?, 'closed', ?, ?)";
         if (payment == 2) {
-            payroll.query(notice, Payroll.RUN, 1, "r-returned", null, null);
+            payroll.query(notice, Payroll.RUN, 1, "r-returned", null, choose.apply(Map.of("upheld", "sent"), null));
         }
         if (isNoticed) {
             payroll.query(notice, Payroll.RUN, payment, "r-notice",

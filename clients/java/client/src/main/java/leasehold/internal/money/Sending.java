@@ -1,10 +1,12 @@
 package leasehold.internal.money;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.math.BigDecimal;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -36,6 +38,8 @@ public final class Sending {
     private static final long HOLD_FIRST_S = 2;
     private static final long HOLD_MAX_S = 900;
     private static final long WAIT_S = 10;
+    /** The bank's clock may be behind ours. */
+    private static final long CLOCK_MARGIN_S = 300;
     private static final Map<TransferState, String> REASONS = Map.of(
             TransferState.REFUSED, Say.TRANSFER_REFUSED.of(),
             TransferState.RETURNED, Say.TRANSFER_RETURNED.of(),
@@ -45,14 +49,19 @@ public final class Sending {
             TransferState.HELD, Say.TRANSFER_HELD.of(),
             TransferState.WITHHELD, Say.TRANSFER_WITHHELD.of(),
             TransferState.DROPPED, Say.TRANSFER_CANCELLED.of(),
+            TransferState.WAITING, Say.TRANSFER_ENQUEUED_AGAIN.of(),
             TransferState.FAILED, Say.TRANSFER_NOT_FROM_OUTBOX.of());
 
     /** What the application has declared. {@code find} and {@code payee} may be null, and {@code keysLastS} 0. */
-    public record Options(Sender.BankCall send, Sender.BankCall find, Sender.Hold hold, Sender.Recorder recorder,
+    public record Options(Sender.BankCall send, Sender.DatedLookup find, Sender.Hold hold, Sender.Recorder recorder,
             Sender.ReturnRecorder returned, long keysLastS, String payee) {}
 
-    /** A waiting item is put off by the delay, and a sent one finishes. Any other fails for good. */
-    public record End(TransferState state, String reason, long delayS, int payment, boolean isDue) {}
+    /**
+     * An item with a delay is put off, and a sent one finishes. Any other fails for good.
+     *
+     * @param report the coordinator's copy of the record, or null
+     */
+    public record End(TransferState state, String reason, long delayS, int payment, boolean isDue, JsonNode report) {}
 
     private static final class OtherPayee extends RuntimeException {
         OtherPayee(String message) {
@@ -96,19 +105,35 @@ public final class Sending {
                     history.transact(item, open -> write(open.connection(), step.row()));
                 }
             }
-            TransferRow row = Objects.requireNonNullElse(step.row(), TransferRow.NONE);
-            boolean isNegative = step.end() == TransferState.REFUSED && new BigDecimal(row.amount()).signum() < 0;
-            return new End(step.end(),
-                    isNegative ? Say.AMOUNT_NEGATIVE.of() : REASONS.getOrDefault(step.end(), failure),
-                    doubled(1, row.failures() - 1, DELAY_MAX_S), row.payment(), step.row() != null);
+            return end();
         } catch (OtherPayee refusal) {
-            return new End(TransferState.FAILED, refusal.getMessage(), 0, 1, true);
+            return new End(TransferState.FAILED, refusal.getMessage(), 0, 1, true, null);
         } catch (LeaseLostException lost) {
             throw lost;
         } catch (RuntimeException error) { // its own statements, which carry nothing of the user's
             String reason = "its record cannot be used: " + error.toString().lines().findFirst().orElse("");
-            return new End(TransferState.WAITING, reason, WAIT_S, 1, true);
+            return new End(TransferState.WAITING, reason, WAIT_S, 1, true, null);
         }
+    }
+
+    private End end() {
+        TransferRow row = Objects.requireNonNullElse(step.row(), TransferRow.NONE);
+        ObjectNode report = null;
+        if (item.payload().has("transfer") && step.end() != TransferState.FAILED) {
+            report = Objects.requireNonNullElse(stored, TransferRow.NONE).toReport();
+            report.put("difference", step.difference());
+        }
+        String reason = REASONS.get(step.end());
+        long delayS = 0;
+        if (step.end() == TransferState.WAITING && step != Decision.ENQUEUE_AGAIN) {
+            reason = failure;
+            delayS = doubled(1, row.failures() - 1, DELAY_MAX_S);
+        } else if (step.end() == TransferState.REFUSED && new BigDecimal(row.amount()).signum() < 0) {
+            reason = Say.AMOUNT_NEGATIVE.of();
+        } else if (step.end() == TransferState.DROPPED && decision.remembered().isStopped()) {
+            reason = Say.TRANSFER_STOPPED.of();
+        }
+        return new End(step.end(), reason, delayS, row.payment(), step.row() != null, report);
     }
 
     /** Takes the record over. {@code hold} is asked in the same transaction, so a held transfer is never begun. */
@@ -153,11 +178,16 @@ public final class Sending {
         String currency = Names.currencyOf(key, plan);
         boolean isPayable = found.due() != null && !Names.isZero(found.due())
                 && row.state().bank != TransferState.Bank.YES;
-        decision = new Decision(found.due(), currency, isInOutbox,
-                row.generation() == item.generation() && item.attempt() == 1, options.find != null, options.keysLastS,
-                options.keysLastS > 0 ? (Long) tables.readClock(connection) : null,
-                found.isNoticed() ? tables.readNotices(connection, run, key) : List.of(),
-                isPayable ? findPaidOtherwise(connection, Names.siblings(key, currency, released)) : null);
+        var remembered = new Remembered(item.payload().path("transfer"));
+        boolean hasFind = options.find != null;
+        Long now = hasFind || options.keysLastS > 0 ? (Long) tables.readClock(connection) : null;
+        List<Notice> notices = found.isNoticed() ? tables.readNotices(connection, run, key) : List.of();
+        List<String> others = isPayable ? Names.siblings(key, currency, released) : List.of();
+        decision = new Decision(found.due(), currency, isInOutbox, remembered.isRetryAfter(row.fence()), hasFind,
+                options.keysLastS, now, notices, findPaidOtherwise(connection, others), remembered);
+        if (row.fence() == 0 && row.currency() == null && key.contains("/")) {
+            return row.owing(row.amount(), currency); // leasectl may not have known the currency.
+        }
         return row;
     }
 
@@ -184,12 +214,22 @@ public final class Sending {
             outbox.beginOne(connection, item.kind(), item.name()); // which makes the commit durable
             write(connection, next.row());
         }
-        if (next.end() == TransferState.HELD) { // its item ends, so it takes no place among the forwarder's open rows
-            long delayS = next.row() == null ? 0 : doubled(HOLD_FIRST_S, stored.failures(), HOLD_MAX_S);
-            outbox.store(connection, item.kind(), List.of(item.name()),
-                    Names.payloadOf(stored.amount(), seal, stored.currency()).put("held", true),
-                    Duration.ofSeconds(delayS));
+        if (next == Decision.ENQUEUE_AGAIN) {
+            outbox.store(connection, item.kind(), List.of(item.name()), nextPayload(), Duration.ZERO);
         }
+        if (next.end() == TransferState.HELD) { // its item ends, so it takes no place among the forwarder's open rows
+            Duration delay = Duration.ofSeconds(doubled(HOLD_FIRST_S, stored.failures(), HOLD_MAX_S));
+            outbox.store(connection, item.kind(), List.of(item.name()), nextPayload().put("held", true), delay);
+        }
+    }
+
+    /** While no amount is due, it repeats the present one. */
+    private ObjectNode nextPayload() {
+        if (decision.due() == null) {
+            ObjectNode last = item.payload().deepCopy();
+            return last.retain("amount", "seal", "currency");
+        }
+        return Names.payloadOf(decision.due(), seal, Names.isZero(decision.due()) ? null : decision.currency());
     }
 
     private Step hold(Connection connection) throws Exception {
@@ -215,15 +255,24 @@ public final class Sending {
         }
         String receipt;
         try {
-            receipt = receiptOf((isSending ? options.send : options.find).call(transfer()));
+            receipt = receiptOf(isSending ? options.send.call(transfer())
+                    : options.find.find(transfer(), earliestSend()));
         } catch (LeaseLostException lost) {
             throw lost;
         } catch (Exception error) {
+            if (isSending && error instanceof BankUnavailableException unavailable && unavailable.needsNewKey()) {
+                return fail(Answer.NEW_KEY, error);
+            }
             return isSending && error instanceof TransferRefusedException
                     ? decision.after(step, Answer.REFUSED, detailOf(error))
                     : fail(error instanceof BankUnavailableException ? Answer.UNAVAILABLE : Answer.ERROR, error);
         }
         return decision.after(step, receipt != null || isSending ? Answer.OK : Answer.NONE, receipt);
+    }
+
+    private Instant earliestSend() {
+        long keyedAt = Objects.requireNonNullElse(step.row().keyedAt(), decision.now());
+        return Instant.ofEpochSecond(Math.min(keyedAt, decision.remembered().sendableSince()) - CLOCK_MARGIN_S);
     }
 
     private Step askApplication() {

@@ -1,5 +1,7 @@
 package leasehold.internal.money;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.Locale;
 import leasehold.internal.link.Wire;
 
 /**
@@ -36,8 +38,12 @@ public record TransferRow(TransferState state, String amount, long fence, int ke
     }
 
     TransferRow confirmed(String newReceipt) {
-        return new TransferRow(TransferState.CONFIRMED, amount, fence, keyNumber, sends, failures, newReceipt, detail,
-                generation, currency, payment, keyedAt, verdict);
+        return in(TransferState.CONFIRMED).withReceipt(newReceipt);
+    }
+
+    TransferRow withReceipt(String newReceipt) {
+        return new TransferRow(state, amount, fence, keyNumber, sends, failures, newReceipt, detail, generation,
+                currency, payment, keyedAt, verdict);
     }
 
     TransferRow counted(int newKeyNumber, int newSends, int newFailures) {
@@ -54,6 +60,17 @@ public record TransferRow(TransferState state, String amount, long fence, int ke
     boolean isNamedBy(String id) {
         return state.bank == TransferState.Bank.YES && receipt != null
                 && Wire.reason(receipt, NOTICE_ID_CHARACTERS).equals(id);
+    }
+
+    String verdictText() {
+        return verdict == null ? null : verdict.name().toLowerCase(Locale.ROOT);
+    }
+
+    /** The coordinator's copy. The receipt and the detail stay in the application's database. */
+    ObjectNode toReport() {
+        return Wire.object().put("state", state.text()).put("amount", amount).put("currency", currency)
+                .put("payment", payment).put("key_number", keyNumber).put("keyed_at", keyedAt)
+                .put("verdict", verdictText());
     }
 
     String describeAmount() {

@@ -16,6 +16,7 @@ import java.util.stream.Stream;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
+import leasehold.internal.link.Wire;
 
 /**
  * The statements on the tables of transfers, which transfer-record.md describes. A run is that of the sealed job's
@@ -151,10 +152,9 @@ public class TransferTables {
                         + ", ?".repeat(columns.size()) + ")"
                 : "UPDATE leasehold_transfer SET " + String.join(" = ?, ", columns)
                         + " = ? WHERE run = ? AND payee = ? AND fence = ? AND state = ?";
-        String verdict = row.verdict() == null ? null : row.verdict().name().toLowerCase(Locale.ROOT);
         Stream<Object> own = Stream.of(row.state().text(), row.amount(), row.fence(), row.keyNumber(), row.sends(),
                 row.failures(), row.receipt(), row.detail(), row.generation(), row.currency(), row.payment(),
-                row.keyedAt(), verdict);
+                row.keyedAt(), row.verdictText());
         Object[] values = Stream.concat(own.limit(columns.size()),
                 last == null ? Stream.of(run, payee) : Stream.of(run, payee, last.fence(), last.state().text()))
                 .toArray();
@@ -171,6 +171,22 @@ public class TransferTables {
                 + "WHERE run = ? AND payee = ? ORDER BY payment, receipt", run, payee).stream()
                 .map(row -> new Notice(Integer.parseInt(row.get(0)), row.get(1), row.get(2), row.get(3) != null,
                         row.get(4) == null ? TransferState.RETURNED : stateOf(row.get(4)))).toList();
+    }
+
+    /**
+     * The name and the payment of each transfer, in any period, that has had this id. It reads both tables whole. A
+     * disputed record has the id of its previous payment.
+     */
+    public Map<String, Integer> findPayments(Connection connection, String receipt) throws SQLException {
+        String query = "SELECT run, payee, CASE state WHEN 'disputed' THEN payment - 1 ELSE payment END "
+                + "FROM leasehold_transfer WHERE receipt = ? AND state IN ('sent', 'confirmed', 'disputed') "
+                + "UNION SELECT run, payee, payment FROM leasehold_return WHERE receipt = ?";
+        String noticeId = Wire.reason(receipt, TransferRow.NOTICE_ID_CHARACTERS);
+        Map<String, Integer> payments = new HashMap<>();
+        for (List<String> row : Dialect.query(connection, query, receipt, noticeId)) {
+            payments.merge(row.get(0) + "/" + row.get(1), Integer.valueOf(row.get(2)), Math::max);
+        }
+        return payments;
     }
 
     public void addNotice(Connection connection, String run, String payee, Notice notice) throws SQLException {

@@ -135,6 +135,11 @@ public interface Say {
     Message CURRENCY_UNUSABLE = new Message(null, "has the unusable currency {0} for the payee '{1}': a currency has 1 to 12 letters or digits");
     Message CURRENCIES_MANY = new Message(null, "has more than {0} currencies: check the seal's currency column");
     Message OTHER_AMOUNT_DUE = new Message(null, "{0} was sent, and {1} is due");
+    Message DIFFERENCE_PARTLY_BOOKED = new Message(null, "{0}. Your corrections must add up to {1}; {2} was dismissed as booked, so {3} is left to book");
+    Message DIFFERENCE_PERHAPS_BOOKED = new Message(null, "{0}. Your corrections must add up to {1}; look for any that you have booked before");
+    Message TRANSFER_STOPPED = new Message(null, "not sent, because an operator has stopped it; only a retry sends it");
+    Message TRANSFER_ENQUEUED_AGAIN = new Message(null, "it had left the outbox before the operator's command, so it is enqueued again");
+    Message RETURN_OF_SEVERAL = new Message(null, "several payments in this database have the bank's id {0}, so a return needs the reference");
     Message TRANSFER_DISPUTED = new Message(null, "a notice says that the bank has returned it, but has another id than the payment");
     Message TRANSFER_HELD = new Message(null, "not sent yet, because the application holds it; its record has the reason");
     Message TRANSFER_CANCELLED = new Message(null, "not sent, because the application has cancelled it; its record has the reason");
@@ -143,6 +148,7 @@ public interface Say {
     Message RETURN_WITHOUT_RECEIPT = new Message(null, "a return needs the bank's id of the payment");
     Message RETURN_OF_OTHER_ID = new Message(null, "the notice has the id {0}, and the payment had {1}: {2}");
     Message RETURN_OF_UNKNOWN = new Message(null, "no transfer in this database has the reference {0}");
+    Message RETURN_OF_UNKNOWN_ID = new Message(null, "no transfer in this database has the reference {0} or the bank's id {1}; a payment has its id once it is recorded as sent");
     Message TRANSFER_WITHHELD = new Message(null, "not sent, because its period is being redone or was closed");
     Message NO_TRANSFER = new Message(null, "this is no transfer: only a release may enqueue items of this kind");
     Message COLUMN_INVALID = new Message(null, "invalid column {0}: write table.column or schema.table.column");

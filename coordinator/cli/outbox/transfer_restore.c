@@ -1,0 +1,177 @@
+/* See transfer_restore.h. */
+#include "coordinator/cli/outbox/transfer_restore.h"
+
+#include "common/log.h"
+#include "coordinator/cli/appdb/transfer_record.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define LOST "a restore has lost its record"
+
+/* The columns of transfer_amounts.sql. LAST_DUE and SEAL are those of the transfer's latest item, and LAST_SEAL is that
+ * of the period's latest result. UPHELD has a comma before and after each number. */
+enum {
+    NAME,
+    STATE,
+    AMOUNT,
+    CURRENCY,
+    PAYMENT,
+    KEY_NUMBER,
+    IS_NEW,
+    IS_PAID,
+    IS_PAID_ELSEWHERE,
+    IS_LISTED,
+    UPHELD,
+    LAST_DUE,
+    SEAL,
+    LAST_SEAL,
+    COLUMNS
+};
+
+struct transfer {
+    const char *copy[COLUMNS];
+    long payment;                  /* that of the copy */
+    struct transfer_record record; /* as the dump has it, and then as it must be */
+};
+
+static bool copy_is(const struct transfer *transfer, int column, const char *text) {
+    return strcmp(transfer->copy[column], text) == 0;
+}
+
+static void set(struct buf *field, const char *text) {
+    buf_reset(field);
+    buf_append_text(field, text);
+}
+
+static bool has_lost_redo(const struct transfer *transfer) {
+    const struct buf *seal = &transfer->record.seal;
+    return seal->size > 0 && !copy_is(transfer, LAST_SEAL, "") && !copy_is(transfer, LAST_SEAL, seal->data);
+}
+
+/* Whether the transfer would leave by itself, with an amount that the lost redo had corrected. */
+static bool would_send_old_amount(const struct transfer *transfer) {
+    bool is_sendable =
+        copy_is(transfer, STATE, "unsent") || copy_is(transfer, STATE, "held") || copy_is(transfer, STATE, "denied");
+    return is_sendable && has_lost_redo(transfer) && !copy_is(transfer, SEAL, buf_text(&transfer->record.seal)) &&
+           !copy_is(transfer, LAST_DUE, buf_text(&transfer->record.due));
+}
+
+static const char *present_state(const struct transfer *transfer) {
+    return would_send_old_amount(transfer) ? "refused" : transfer->copy[STATE];
+}
+
+static const char *describe_loss(const struct transfer *transfer) {
+    if (would_send_old_amount(transfer))
+        return "a restore has undone a redo that changed its amount: redo the period before you retry it";
+    if (!copy_is(transfer, STATE, "begun") || !copy_is(transfer, AMOUNT, "0"))
+        return LOST;
+    return copy_is(transfer, IS_PAID_ELSEWHERE, "1") ? LOST ", and the amount that was paid by other means is unknown"
+                                                     : LOST ", and the amount that may have been sent is unknown";
+}
+
+/* Returns whether it has changed the record. A record that lacks returns stays at its payment, until a Sender books
+ * them. */
+static bool update_record(struct transfer *transfer) {
+    struct transfer_record *record = &transfer->record;
+    bool is_behind = transfer_record_get_payment(record) < transfer->payment;
+    if (copy_is(transfer, IS_NEW, "1") || transfer_record_is(record, "sent") ||
+        transfer_record_is(record, "confirmed") || transfer_record_get_payment(record) > transfer->payment)
+        return false;
+    const char *state = is_behind ? "begun" : present_state(transfer);
+    bool needs_amount = is_behind || strcmp(state, "refused") == 0;
+    bool takes_due = needs_amount && copy_is(transfer, AMOUNT, "0") && record->due.size > 0;
+    if (!transfer_record_is(record, state) || copy_is(transfer, AMOUNT, "0"))
+        set(&record->detail, describe_loss(transfer));
+    set(&record->state, state);
+    set(&record->amount, takes_due ? buf_text(&record->due) : transfer->copy[AMOUNT]);
+    set(&record->currency, transfer->copy[CURRENCY]);
+    set(&record->verdict, !is_behind && copy_is(transfer, IS_PAID_ELSEWHERE, "1") ? "paid_elsewhere" : "");
+    if (!copy_is(transfer, KEY_NUMBER, ""))
+        set(&record->key_number, transfer->copy[KEY_NUMBER]);
+    return true;
+}
+
+static bool write_records(struct transfer_restore *restore, struct transfer *transfers, size_t count,
+                          struct error *error) {
+    struct app_db *db = restore->action->sender.db;
+    struct buf rows = BUF_INIT;
+    bool is_ok = transfer_record_require_tables(db, error);
+    for (struct transfer *one = transfers; is_ok && one < transfers + count; one++) {
+        is_ok = transfer_record_read(db, one->copy[NAME], &one->record, error);
+        if (is_ok && one->record.is_outdated && (one->payment > 1 || !copy_is(one, CURRENCY, "")))
+            is_ok = error_set(error, ERROR_FATAL, "no_outbox",
+                              "the dump has older tables: run 'leasectl apply' first [record_outdated]");
+        restore->has_lost_redo |= has_lost_redo(one);
+        /* What is known to be paid is not sent again by itself, even if the bank's lookup has forgotten it. */
+        const char *sends = copy_is(one, IS_PAID, "1") ? TRANSFER_SENDS_MAX : "0";
+        if (is_ok && update_record(one))
+            is_ok = transfer_record_append_row(one->copy[NAME], &one->record, sends, &rows, error);
+    }
+    is_ok = is_ok && transfer_record_write_rows(db, &rows, error);
+    buf_release(&rows);
+    return is_ok;
+}
+
+/* Each payment before the present one has had a notice of its return. */
+static bool write_notices(struct app_db *db, const struct transfer *transfer, struct error *error) {
+    for (long payment = 1; payment < transfer->payment; payment++) {
+        char listed[32];
+        snprintf(listed, sizeof listed, ",%ld,", payment);
+        const struct transfer_notice notice = {.reference = transfer->copy[NAME],
+                                               .payment = LOG_N(payment),
+                                               .receipt = "",
+                                               .reason = "a restore has lost the reason",
+                                               .who = "leasectl outbox restored",
+                                               .sequel =
+                                                   payment + 1 < transfer->payment ? "begun" : present_state(transfer)};
+        if (!transfer_record_add_notice(db, &notice, error))
+            return false;
+        if (strstr(transfer->copy[UPHELD], listed) != NULL &&
+            !transfer_record_uphold(db, notice.reference, payment, error))
+            return false;
+    }
+    return true;
+}
+
+/* A listed item must end before it can be requested again. A period that the dump has not released enqueues its own. */
+static bool request_again(struct outbox_action *action, const struct transfer *transfer, struct error *error) {
+    const char *name = transfer->copy[NAME];
+    if (copy_is(transfer, IS_LISTED, "1") && !outbox_action_send(action, LEASE_COMMAND_DISMISS, name, false, error))
+        return false;
+    bool needs_row =
+        !copy_is(transfer, IS_NEW, "1") && transfer->record.seal.size > 0 && outbox_action_find(action, name) == NULL;
+    return !needs_row ||
+           transfer_record_enqueue(action->sender.db, action->source.kind, name, &transfer->record, error);
+}
+
+static bool restore_all(struct transfer_restore *restore, const struct db_result *copies, struct error *error) {
+    struct outbox_action *action = restore->action;
+    size_t count = db_rows(copies);
+    struct transfer *transfers = memory_alloc_array(count, sizeof *transfers);
+    for (size_t i = 0; i < count; i++) {
+        for (size_t column = 0; column < COLUMNS; column++)
+            transfers[i].copy[column] = db_text(copies, i, column, NULL);
+        transfers[i].payment = strtol(transfers[i].copy[PAYMENT], NULL, 10);
+        restore->count += !copy_is(&transfers[i], IS_NEW, "1");
+    }
+    bool is_ok = action->is_dry || write_records(restore, transfers, count, error);
+    for (size_t i = 0; is_ok && !action->is_dry && i < count; i++)
+        is_ok = write_notices(action->sender.db, &transfers[i], error) && request_again(action, &transfers[i], error);
+    for (size_t i = 0; i < count; i++)
+        transfer_record_release(&transfers[i].record);
+    free(transfers);
+    return is_ok && exchange_drain(action->sender.exchange, error);
+}
+
+/* Only transfers need the role lease_operator, so it asks first whether there are any. */
+bool transfer_restore_keys(struct transfer_restore *restore, const char *keys, struct error *error) {
+    struct db_result *any = NULL, *copies = NULL;
+    bool is_ok = outbox_action_ask(restore->action, "transfer_any", keys, NULL, &any, error);
+    if (is_ok && db_rows(any) > 0)
+        is_ok = outbox_action_ask(restore->action, "transfer_amounts", keys, NULL, &copies, error) &&
+                (db_rows(copies) == 0 || restore_all(restore, copies, error));
+    db_result_free(any);
+    db_result_free(copies);
+    return is_ok;
+}

@@ -1,0 +1,5 @@
+-- Gives a record to each transfer that is due and has none.
+INSERT INTO leasehold_transfer (run, payee, state, amount, fence, key_number, sends, failures)
+SELECT d.run, d.payee, 'unsent', d.amount, 0, 0, 0, 0
+  FROM leasehold_due d LEFT JOIN leasehold_transfer t ON t.run = d.run AND t.payee = d.payee
+ WHERE t.run IS NULL AND CAST(d.amount AS decimal(48, 18)) > 0

@@ -1,0 +1,131 @@
+SET LOCAL ROLE lease_owner;
+
+-- What a command means for a transfer, beyond what it means for any item. In each function, `l` is the item before the
+-- command, and `d` is the usual decision.
+
+-- Whether the item has ended, and the transfer would go on without an operator, as a held one does.
+CREATE OR REPLACE FUNCTION lease.is_resting(l lease.lease) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN l.state = 'dead' AND EXISTS (SELECT FROM lease.transfer_states s WHERE s.state = (l.health).code AND s.is_dismissed);
+END
+$$;
+
+-- A Sender's finish, fail or release. With the code `waiting` it has only enqueued the transfer again, so a retry still counts.
+CREATE OR REPLACE FUNCTION lease.after_attempt(t lease.transfer_payment, c lease.input, d lease.decision) RETURNS lease.transfer_payment
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  IF c.transfer IS NOT NULL THEN
+    t := lease.with_report(t, c.transfer::json, false);
+  ELSIF (d.lease).ended_at IS NOT NULL THEN
+    t := lease.with_older_ending(t, d.lease, c.code, c.count::int);
+  ELSE
+    RETURN t;
+  END IF;
+  IF c.code IS DISTINCT FROM 'waiting' THEN
+    t.retried_after := NULL;
+    t.is_reopened := t.is_reopened AND (d.lease).ended_at IS NULL;
+  END IF;
+  RETURN t;
+END
+$$;
+
+-- A retry asks for a payment, and ends a stop. One with a verdict does neither, and neither does that of a transfer which is
+-- listed as undecided: a retry of the whole kind must not pay what an operator has cancelled.
+CREATE OR REPLACE FUNCTION lease.after_retry(t lease.transfer_payment, l lease.lease, c lease.input, p_at timestamptz)
+RETURNS lease.transfer_payment LANGUAGE plpgsql AS $$
+BEGIN
+  t.is_reopened := true;
+  IF c.transfer IS NULL AND c.verdict IS NULL THEN
+    IF (l.health).code IS DISTINCT FROM 'undecided' OR l.dismissed_at IS NOT NULL THEN
+      t.is_stopped := false;
+      t.retried_after := lease.last_fence();
+    END IF;
+    RETURN t;
+  END IF;
+  t.resolved_at := p_at;
+  IF c.verdict = 'paid_elsewhere' THEN
+    IF t.is_disputed THEN
+      t.upheld_payments := t.upheld_payments || (t.payment - 1);
+    END IF;
+    t.state := 'confirmed';
+    t.amount := coalesce(t.amount, lease.amount_due(l));
+    t.is_paid_elsewhere := true;
+    t.is_disputed := false;
+  END IF;
+  RETURN lease.with_report(t, c.transfer::json, true);
+END
+$$;
+
+-- Outcomes in order: out_of_step, if it is paid; cancelled, also while it rests; the usual refusal. If the bank may have it,
+-- it is listed as undecided.
+CREATE OR REPLACE FUNCTION lease.cancel_transfer(t lease.transfer_payment, l lease.lease, c lease.input, d lease.decision)
+RETURNS lease.decision LANGUAGE plpgsql AS $$
+DECLARE
+  v_bank constant text := (SELECT s.bank FROM lease.record_states s WHERE s.state = t.state);
+BEGIN
+  IF (d.result).outcome <> 'cancelled' AND NOT lease.is_resting(l) THEN
+    RETURN d;
+  ELSIF v_bank = 'yes' THEN
+    d := (l, lease.unapplied(l, c, 'out_of_step'));
+    d.result.reason := 'already_paid';
+  ELSIF lease.is_resting(l) THEN
+    d.result.outcome := 'cancelled';
+    d.result.holder := NULL;
+    d.result.payload := lease.operator_of(c);
+  ELSIF v_bank = 'maybe' THEN
+    d.lease.state := 'dead';
+    d.lease.health.code := 'undecided';
+    d.result.state := 'dead';
+    d.result.reason := 'perhaps_paid';
+  END IF;
+  RETURN d;
+END
+$$;
+
+-- Stores the facts that the command decides. A cancel or dismiss with a `cause` comes from `leasectl outbox`, and is no stop.
+CREATE OR REPLACE FUNCTION lease.decide_transfer(l lease.lease, c lease.input, d lease.decision, p_at timestamptz)
+RETURNS lease.decision LANGUAGE plpgsql AS $$
+DECLARE
+  t lease.transfer_payment := lease.read_transfer(CASE WHEN lease.is_transfer(l) THEN l ELSE d.lease END);
+BEGIN
+  IF c.command = 'cancel' AND c.verdict IS DISTINCT FROM 'restore' THEN
+    d := lease.cancel_transfer(t, l, c, d);
+  END IF;
+  CASE
+    WHEN c.verdict = 'requeue' AND c.command = 'dismiss' THEN
+      t.is_stopped := false;
+      d.lease := l;
+      d.result.outcome := 'dismissed';
+      d.result.holder := NULL;
+      d.result.payload := lease.operator_of(c);
+    WHEN c.verdict = 'restore' THEN
+      IF (d.result).outcome = 'dismissed' THEN
+        d.lease.health.code := 'waiting';
+      END IF;
+    WHEN (d.result).outcome IN ('cancelled', 'dismissed') THEN
+      t.is_stopped := true;
+      t.retried_after := NULL;
+      IF (l.health).code = 'differs' THEN
+        t.booked := coalesce(t.difference, 'unknown');
+      ELSIF lease.is_resting(l) THEN
+        d.lease.health.code := 'dropped';
+      END IF;
+    WHEN (d.result).outcome = 'retried' THEN
+      t := lease.after_retry(t, l, c, p_at);
+    WHEN c.command IN ('finish', 'fail', 'release') AND (d.result).changes_lease THEN
+      t := lease.after_attempt(t, c, d);
+    WHEN (d.result).outcome = 'requested' THEN
+      t.currency := coalesce(t.currency, (d.lease).payload ->> 'currency');
+    ELSE
+      RETURN d;
+  END CASE;
+  IF lease.stays_stopped(t) AND ((d.lease).health).code IN ('waiting', 'withheld') THEN
+    d.lease.health.code := 'dropped';
+  END IF;
+  PERFORM lease.write_transfer(t);
+  RETURN d;
+END
+$$;
+
+RESET ROLE;

@@ -1,0 +1,91 @@
+# ctest: LABEL sql TIMEOUT 300 TAKES 5
+"""What the coordinator remembers of a transfer, for senders and messages that the search of histories lacks."""
+
+import itertools
+import json
+
+import pytest
+
+from rules import claim, command, moment
+
+KIND, NAME = "delivery", "settlement/pay/2026-06/17"
+PAYLOAD = {"amount": "70", "seal": "a" * 64}
+numbers = itertools.count(1)
+
+
+def forward(lane, payload=PAYLOAD):
+    """Requests the transfer as new work, and returns the outcome or its reason."""
+    serial = int(moment(0).timestamp()) * 10**6 + next(numbers)
+    request = command(KIND, "request", "outbox", names=[NAME], payloads=[json.dumps(payload)], serials=[serial])
+    (item,) = lane.items_of(lane.decide(request, at=0))
+    return item.get("reason", item["outcome"])
+
+
+def attempt(lane, verb, report=None, **fields):
+    """Returns the payload of its grant."""
+    number = lane.last_number()
+    lane.decide(claim(f"w{next(numbers)}", 1, kind=KIND), at=0)
+    (grant,) = lane.grants_after(number)
+    lane.decide(grant.says(verb, retry=False, transfer=report and json.dumps(report), **fields), at=0)
+    return lane.value("SELECT payload::json FROM lease.journal WHERE is_grant AND fence = %s", [grant.fence])
+
+
+def operate(lane, verb, **fields):
+    return lane.outcomes(command(KIND, verb, NAME, **fields), at=0)
+
+
+def restored(lane):
+    return lane.query("SELECT state, amount, payment FROM lease.transfer_amounts(%s, %s)", [KIND, json.dumps([NAME])])[0]
+
+
+@pytest.mark.parametrize("verb", ["cancel", "dismiss"])
+def test_stop_of_a_held_transfer__keeps_it_from_a_sender_of_an_earlier_release(lane, verb):
+    forward(lane)
+    attempt(lane, "fail", code="held")
+    assert operate(lane, verb) in ("cancelled", "dismissed")
+    assert [forward(lane), forward(lane, PAYLOAD | {"amount": "0"})] == ["not_begun", "final"]
+    assert operate(lane, "dismiss", verdict="requeue") == "dismissed"
+    assert forward(lane) == "requested"
+
+
+def test_retry_of_the_listed_transfers__does_not_end_a_cancel(lane):
+    forward(lane)
+    attempt(lane, "release")
+    assert [operate(lane, "cancel"), operate(lane, "retry")] == ["cancelled", "retried"]
+    assert attempt(lane, "release")["transfer"]["stopped"]
+
+
+def test_payment__is_undone_by_no_cancel_and_by_no_sender_on_a_restored_database(lane):
+    forward(lane)
+    attempt(lane, "release", {"state": "confirmed", "amount": "60", "payment": 2})
+    assert operate(lane, "cancel") == "out_of_step"
+    for payment in (1, 2):
+        attempt(lane, "release", {"state": "unsent", "amount": "70", "payment": payment})
+        assert restored(lane) == ("begun", "60", 2)
+
+
+@pytest.mark.parametrize("value", [None, [], {}, "", "x", -1, 1e99, 2**70, "٣", True])
+def test_report_that_is_not_well_formed__fails_no_batch(lane, value):
+    forward(lane)
+    for field in ("state", "payment", "amount", "key_number", "keyed_at", "difference", "currency", "verdict"):
+        attempt(lane, "release", {"state": "begun", "amount": "70", "payment": 1, field: value})
+    assert restored(lane) == ("begun", "70", 1)
+
+
+def test_item_that_is_no_transfer__keeps_its_payload_and_its_death(lane):
+    own = {"amount": "70", "seal": "wax"}
+    forward(lane, own)
+    assert attempt(lane, "fail", code="waiting") == own
+    assert lane.query("SELECT state, dismissed_at FROM lease.lease") == [("dead", None)]
+
+
+@pytest.mark.parametrize("is_stopped", [False, True])
+def test_purge__forgets_a_transfer_unless_an_operator_has_decided_about_it(lane, is_stopped):
+    forward(lane)
+    if is_stopped:
+        operate(lane, "cancel")
+    else:
+        attempt(lane, "finish")
+    lane.query("SELECT lease.purge_leases(1000, %s)", [moment(1000 * 86400)])
+    assert lane.query("SELECT 1 FROM lease.lease") == []
+    assert lane.value("SELECT count(*) FROM lease.transfer_payment") == is_stopped
