@@ -35,7 +35,8 @@ def operate(lane, verb, **fields):
 
 
 def restored(lane):
-    return lane.query("SELECT state, amount, payment FROM lease.transfer_amounts(%s, %s)", [KIND, json.dumps([NAME])])[0]
+    query = "SELECT state, amount, payment FROM lease.transfer_amounts(%s, %s)"
+    return lane.query(query, [KIND, json.dumps([NAME])])[0]
 
 
 @pytest.mark.parametrize("verb", ["cancel", "dismiss"])

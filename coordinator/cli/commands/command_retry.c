@@ -255,7 +255,7 @@ const struct cli_command command_cancel = {
             "claimed meanwhile; pause the kind first to avoid that. --state held selects running work instead.\n"
             "With --app-database, a run's pin there is revoked first, so that it can no longer commit. Without\n"
             "it, the holder can commit in its own database until its next renewal, within a third of the TTL.\n"
-            "By name, it also stops a held transfer. A transfer stays stopped through redos and restores, until a retry.\n"
+            "By name, it also stops a held transfer. Only a retry ends the stop of a transfer.\n"
             "\n" FILTER_HELP,
     .examples = "$ leasectl cancel cleanup/file-18 --actor ann --reason 'legal hold'\n"
                 "  cancels one item\n"

@@ -9,6 +9,7 @@ from leasectl import NO, YES, all_problems
 RUN = "settlement/pay/2026-06"
 PREFIX = f"transfers/{RUN}/"
 COMMAND_STOPS = {"a cancel", "a dismissal"}
+ADOPTED_STOP = "a stop before the adoption"  # A new installation leaves it to a person, whose verdict also ends it.
 DIFFERENCE = re.compile(r"(?P<sent>-?\d+)(?P<other_currency> [A-Z]+)? was sent, and (?P<due>-?\d+)")
 
 
@@ -104,7 +105,7 @@ class Operator:
         if withdrawn:
             self.follow(self.other_problems["outbox_withdrawn"], "--requeue").check(YES)
             for key in withdrawn:
-                self.accounts[key].stops -= COMMAND_STOPS
+                self.accounts[key].stops -= {*COMMAND_STOPS, ADOPTED_STOP}
         return bool(listed or withdrawn or "dead" in self.other_problems)
 
     def _take_choice(self, account):

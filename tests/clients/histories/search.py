@@ -8,7 +8,7 @@ import time
 from accounts import Account
 from history import ANSWERS, COMMANDS, COMMIT_FAULTS, EARNINGS, ERRORS, HOLDS
 from leasectl import YES
-from operators import COMMAND_STOPS, RUN, Operator, in_parallel
+from operators import ADOPTED_STOP, COMMAND_STOPS, RUN, Operator, in_parallel
 
 ADVICE_ROUNDS_MAX = 12
 BANK_CALLS_BEFORE_A_KILL = 5
@@ -191,6 +191,8 @@ class Search:
         self.deployment.waits.skip_delays()
         self.deployment.waits.until_rest()
         self.deployment.install_anew()
+        for account in self.accounts.values():
+            account.stops = {ADOPTED_STOP if stop in COMMAND_STOPS else stop for stop in account.stops}
 
     def upgrade(self):
         self.deployment.upgrade()
@@ -231,7 +233,7 @@ class Search:
         for key, account in self.accounts.items():
             state = self.states.get(key)
             # A new installation has no item for a transfer that was dropped before, until a redo lists it.
-            is_left_stopped = state is None and account.stops & COMMAND_STOPS
+            is_left_stopped = state is None and ADOPTED_STOP in account.stops
             finding = f"{account.due} is due, {account.total} paid, {account.correction} booked, and it is {state}"
             has_ended = self._is_settled(account) and state in ("sent", "dropped", None)
             account.check(has_ended or is_left_stopped, "Advice ends", finding)

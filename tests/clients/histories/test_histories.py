@@ -64,7 +64,11 @@ def test_one_history(check):
 
 @pytest.mark.parametrize(
     ("name", "stack", "more_payees"),
-    [("restored", "python on postgresql", 30), ("adopted", "java on mariadb", 30), ("older-backup", "python on mariadb", 0)],
+    [
+        ("restored", "python on postgresql", 30),
+        ("adopted", "java on mariadb", 30),
+        ("older-backup", "python on mariadb", 0),
+    ],
     ids=["restored", "adopted", "older-backup"],
 )
 def test_sample(check, seeded, name, stack, more_payees):

@@ -174,7 +174,7 @@ def booked(step: Step, facts: Facts) -> Row:
 
 
 def _as_remembered(row: Row, remembered: Remembered) -> Row:
-    """After a restore, the record catches up with a payment of which only the coordinator has the amount and the key."""
+    """After a restore, the record catches up with a payment of which only the coordinator has the amount and key."""
     if remembered.payment != row.payment:
         return row
     unknown_amount = "0" if row.state is State.BEGUN else row.amount
@@ -182,7 +182,7 @@ def _as_remembered(row: Row, remembered: Remembered) -> Row:
 
 
 def is_upheld(payment: int, notices: Sequence[Notice]) -> bool:
-    """Whether an operator has found that the payment has not come back. The record then has it under the next number."""
+    """Whether an operator has found that the payment has not come back. The record has it under the next number."""
     return any(one.payment == payment and one.sequel is State.SENT for one in notices)
 
 
@@ -281,7 +281,7 @@ def _list_difference(row: Row, facts: Facts, paid: str) -> Step | None:
 
 
 def _note_difference(row: Row, facts: Facts) -> Row:
-    """A release enqueues a sent transfer only if it has a detail or another amount, so a booked difference keeps one."""
+    """A release enqueues a sent transfer only with a detail or another amount, so a booked difference keeps one."""
     return row._replace(detail=say.OTHER_AMOUNT_DUE(row.amount, facts.due) if _differs(row, facts) else None)
 
 

@@ -152,9 +152,8 @@ class Sending:
             self._write(driver, step.row)
         if step is decision.ENQUEUE_AGAIN:
             self._enqueue(driver, self._payload(), 0)
-        elif (
-            step.row and step.then is State.HELD
-        ):  # Its item ends, so it takes no place among the forwarder's open rows.
+        elif step.row and step.then is State.HELD:
+            # Its item ends, so it takes no place among the forwarder's open rows.
             delay = min(HOLD_FIRST_S * 2 ** min(step.row.failures, 30), HOLD_MAX_S)
             self._enqueue(driver, self._payload() | {"held": True}, delay)
 
