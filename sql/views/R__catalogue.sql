@@ -157,6 +157,7 @@ CREATE OR REPLACE VIEW lease.finding_types (code, choices, forbids) AS VALUES
   ('no_output', NULL::text[], NULL::text[]),
   ('output_not_unique', NULL::text[], NULL::text[]),
   ('no_check', NULL::text[], NULL::text[]),
+  ('uncompared_commits', NULL::text[], NULL::text[]),
   ('payee_is_row_id', NULL::text[], NULL::text[]),
   ('payee_is_account', NULL::text[], NULL::text[]),
   ('currency_not_sealed', NULL::text[], NULL::text[]),

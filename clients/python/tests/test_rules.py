@@ -106,6 +106,14 @@ def test_output(job, entries, table, condition, parameters):
 
 def test_digest__statement_is_that_of_the_table():
     assert digest.POSTGRESQL.split() == (HERE / "watch.sql").read_text(encoding="utf-8").split()
+    fast_statement = leasehold._basis.fast_digest.STATEMENT
+    assert fast_statement.split() == (HERE / "fast_watch.sql").read_text(encoding="utf-8").split()
+
+
+@pytest.mark.parametrize(("sort", "age", "first", "compared", "expected"), rows("paces", 5))
+def test_pace(sort, age, first, compared, expected):
+    seconds = [int(cell) / 1000 for cell in (age, first, compared)]
+    assert leasehold._attempt.pace.exceeds_budget(sort == "redoable", *seconds) == (expected == "defers")
 
 
 @pytest.mark.parametrize(("values", "text"), [row[1:] for row in rows("digests", 3)])

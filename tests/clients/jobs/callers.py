@@ -61,12 +61,15 @@ class Python:
             "one": {"ready": lambda chunk: chunk.period == first},
             "after": {"after": "never"},
             "refuted": {"check": lambda _: False},
+            "keep": {"keep": "paid WHERE tag = 'kept'"},
+            "dated": {"watch": lambda period: f"SELECT total FROM sales /* {period} */"},
+            "slow": {"watch": lambda period: f"SELECT total + read_slowly() FROM sales /* {period} */"},
         }
         more = {key: value for option in options for key, value in declared[option].items()}
         if " " in period:
             every, first, zone = [*period.split(), "UTC"][:3]
             period = leasehold.Calendar(every, first=first, zone=zone, catch_up=100_000)
-        more |= {"reads": [], "watch": "SELECT total FROM sales", "database": self.shop.connect}
+        more = {"reads": [], "watch": "SELECT total FROM sales", "database": self.shop.connect} | more
         try:
             return outcome_of(self.client.settle(job, period, pay, **more).name)
         except (leasehold.LeaseError, ZeroDivisionError) as error:

@@ -82,10 +82,17 @@ public final class CallsProbe {
         JobCall call = period.length == 1 ? client.job(job, period[0]) : client.job(job,
                 JobCalendar.of(Every.valueOf(period[0].toUpperCase(Locale.ROOT)), period[1],
                         period.length > 2 ? period[2] : "UTC").catchUp(100_000));
-        call.database(source).watch("SELECT total FROM sales");
+        call.database(source);
+        if (options.contains("dated") || options.contains("slow")) {
+            String total = options.contains("slow") ? "total + read_slowly()" : "total";
+            call.watch("SELECT " + total + " FROM sales WHERE ? <> ''", span -> List.of(span.name()));
+        } else {
+            call.watch("SELECT total FROM sales");
+        }
         for (String option : options) {
             switch (option) {
                 case "output" -> call.output("paid.period");
+                case "keep" -> call.keep("paid WHERE tag = 'kept'");
                 case "version" -> call.version(1);
                 case "newer" -> call.version(2);
                 case "unready" -> call.readyWhen(any -> false);

@@ -414,9 +414,14 @@ class Client:
             unheard.is_heard = True
             return self._report(job.kind, f"{job.name}/{one}", more)
 
-        def begin(one: Period, more: Json, gives_up: Callable[[Json], bool]) -> Run:
-            basis = _backend.current.basis or RunBasis
-            basis_of = functools.partial(basis, job.guard_database, for_period(job.watch, one))
+        def begin(one: Period, more: Json, gives_up: Callable[[Json], bool], stored_basis: str | None) -> Run:
+            watch = for_period(job.watch, one)
+
+            def basis_of(resources: list[str]) -> RunBasis:
+                basis = (_backend.current.basis or RunBasis)(job.guard_database, watch, resources)
+                basis.prefers_fast_digests = job.prefers_fast_digests(stored_basis)
+                return basis
+
             label, resources = f"{job.name}/{one}", _listed(for_period(declared, one))
             unheard.is_heard = True
             return start_run(

@@ -6,6 +6,13 @@ from .._link.link import clock
 
 LEAST_S, SHARE = 1, 0.1  # a sparing attempt compares for this long, or for this share of its time if that is more
 WARN_S = 3
+RESERVED_DIGESTS = 3  # the first one, that of the next commit, and that of the job's completion
+
+
+def exceeds_budget(is_redoable: bool, age_s: float, first_digest_s: float, compared_s: float) -> bool:
+    """The rules are those of tests/clients/rules/paces.txt."""
+    reserved_s = RESERVED_DIGESTS * first_digest_s if is_redoable else 0
+    return compared_s + reserved_s > max(LEAST_S, SHARE * age_s)
 
 
 class Pace:
@@ -13,6 +20,9 @@ class Pace:
 
     def __init__(self, label: str) -> None:
         self.is_sparing = False
+        self.is_redoable = False
+        """Whether it is a job's, and the job can start over after any change that its completion finds."""
+        self.first_digest_s = 0.0
         self.has_deferred = False
         """Whether a commit was not compared, so that it may have followed a change."""
         self._label, self._began, self._compared_s, self._has_warned = label, clock(), 0.0, False
@@ -20,7 +30,8 @@ class Pace:
     @property
     def is_spent(self) -> bool:
         """Whether the next commit should leave the comparison to a later one."""
-        return self.is_sparing and self._compared_s > max(LEAST_S, SHARE * (clock() - self._began))
+        age_s = clock() - self._began
+        return self.is_sparing and exceeds_budget(self.is_redoable, age_s, self.first_digest_s, self._compared_s)
 
     def note(self, seconds: float, has_watches: bool) -> None:
         """A commit's comparison took this long."""

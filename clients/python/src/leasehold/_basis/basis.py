@@ -8,7 +8,7 @@ from typing import Any
 from .. import _frameworks
 from .. import _say as say
 from .._attempt.attempt import Attempt
-from .._attempt.checks import Basis, Check, Hold, Moment, Route, T
+from .._attempt.checks import Basis, Check, Hold, Moment, Route, T, chunk_scope
 from .._db import sql
 from .._db.database import Source
 from .._errors import BasisChanged, LeaseError, NotCommitted
@@ -32,6 +32,8 @@ class RunBasis(Basis):
         self._types = {resource.partition("/")[0] for resource in resources}
         self._guarded: set[str] = set()
         self._rows: str | None = None
+        self.prefers_fast_digests = False
+        """Only a job may set it, because only a job's record says which form its digests have."""
         try:
             self._watchers = self._databases.of(watch)
             self.has_content = self.has_watches = bool(self._watchers)
@@ -106,8 +108,11 @@ class RunBasis(Basis):
         pinned = self._rows = self._pin.take(attempt, resources, until) if self._pin else None
         for watcher in self._watchers:
             attempt.activity.text = f"reading the watched query {watcher}"
+            if self.prefers_fast_digests:
+                watcher.prefer_fast_form()
             if not watcher.take(max(until, clock() + LAG_S)):
                 raise BasisChanged.of(attempt, f"its replica lags behind the primary, so it did not begin: {watcher}")
+        attempt.pace.first_digest_s = sum(watcher.first_digest_s for watcher in self._watchers)
         texts = [watcher.text for watcher in self._watchers]
         return digest.of_attempt(pinned, texts, earlier, lambda: [one.old_form() for one in self._watchers])
 
@@ -135,8 +140,10 @@ class RunBasis(Basis):
         is_postgresql = sql.dialect(route.driver) == sql.POSTGRESQL
         if moment is Moment.STATEMENT and is_postgresql:  # its snapshot is no older than the statement
             found = found._replace(sees_commits=True)
+        scope = chunk_scope.get()
+        is_completion = scope is not None and scope.attempt is self._attempt and scope.completes_redoable_job
         for watcher in self._watchers if Check.WATCH in checks else ():
-            if not watcher.allows_commit(route, found, hold is Hold.HERE or is_postgresql):
+            if not watcher.allows_commit(route, found, hold is Hold.HERE or is_postgresql, is_completion):
                 self.has_changed_watch = True
                 raise BasisChanged.of(self._attempt, f"the result of a watched query has changed: {watcher}")
         pin, compare = self._pin, Check.COMPARE in checks

@@ -19,7 +19,7 @@ from .._db.sources import sources_of
 from .._errors import LeaseError, NotCommitted
 from .._link.link import clock
 from .._types import DatabaseSource, Query
-from . import digest
+from . import digest, fast_digest
 from .selects import as_literal, bind_times, has_time
 
 T = TypeVar("T")
@@ -98,7 +98,9 @@ class Watcher:
         self._scopes: dict[Database, str | None] = {}
         self.names: set[tuple[str | None, str]] = set()
         self._tables: dict[str, str] = {}  # the schema of each table that the query does not qualify
+        self._is_fast = False
         self.text = ""
+        self.first_digest_s = 0.0
 
     def __str__(self) -> str:
         text = " ".join((self._spelled[0] or "").split())
@@ -112,6 +114,10 @@ class Watcher:
     def key(self) -> str:
         """The same for the same statement and parameters."""
         return hashlib.sha256(f"{self._statement}\n{self._parameters!r}".encode()).hexdigest()
+
+    def prefer_fast_form(self) -> None:
+        """Makes the following digests fast, if each of the query's servers has that form."""
+        self._is_fast = all(database.call(fast_digest.is_available) for database in {self._primary, self._source})
 
     def read_now(self) -> str:
         """The digest of its present rows, outside any attempt."""
@@ -180,14 +186,18 @@ class Watcher:
         """As an open transaction sees it: with its own writes, and in a snapshot that may be older than the run."""
         return not self.is_read_by(route, found) or self._matches(lambda: self._digest(route.driver))
 
-    def allows_commit(self, route: Route, found: sql.Description, may_share: bool) -> bool:
-        if self.is_read_by(route, found) and may_share:
-            if not self._matches(lambda: self._digest(route.driver)):
-                return False
-            if found.sees_commits and found.server == self._primary.description.server:
-                return True
-            return self._matches(lambda: self._read(self._primary, self._digest_beside_work))
-        return self._matches(lambda: self._read(self._primary, self._digest))
+    def allows_commit(self, route: Route, found: sql.Description, may_share: bool, is_completion: bool) -> bool:
+        """A transaction with a snapshot needs two digests: one of what it has read, and one of what is committed.
+
+        A job's completion computes no output, so the second is enough there.
+        """
+        if not (self.is_read_by(route, found) and may_share):
+            return self._matches(lambda: self._read(self._primary, self._digest))
+        if found.sees_commits and found.server == self._primary.description.server:
+            return self._matches(lambda: self._digest(route.driver))
+        if not is_completion and not self._matches(lambda: self._digest(route.driver)):
+            return False
+        return self._matches(lambda: self._read(self._primary, self._digest_beside_work))
 
     def is_read_by(self, route: Route, found: sql.Description) -> bool:
         """Whether the query reads the same tables on that connection. Raises if it would read others."""
@@ -251,7 +261,10 @@ class Watcher:
     def _first_digest(self, driver: Any) -> str:
         self.names = statements.names(self._statement or "", sql.dialect(driver))
         self._tables = self._tables_in(driver)
-        return self._digest(driver)
+        began = clock()
+        text = self._digest(driver)
+        self.first_digest_s = clock() - began
+        return text
 
     def _digest_beside_work(self, driver: Any) -> str:
         """The work's open transaction has read the tables, so whoever locks them waits for it, and for this query."""
@@ -264,7 +277,8 @@ class Watcher:
             raise NotCommitted(say.MIGRATION_FIRST(self)) from error
 
     def _digest(self, driver: Any) -> str:
-        return digest.of_query(driver, self._statement, self._parameters)
+        of_query = fast_digest.of_query if self._is_fast else digest.of_query
+        return of_query(driver, self._statement, self._parameters)
 
 
 class Watchers:

@@ -48,8 +48,8 @@ class Host(NamedTuple):
     """What a call needs from its client. The functions connect on first use."""
 
     holder: Callable[[], str]
-    start: Callable[[Period, Json, Callable[[Json], bool]], Run]
-    """Takes the start's further fields, and a `gives_up` function."""
+    start: Callable[[Period, Json, Callable[[Json], bool], str | None], Run]
+    """Takes the start's further fields, a `gives_up` function, and the basis in the period's record."""
     report: Callable[[str, Json], Json]
     """Takes the period's name."""
     stop: Stop
@@ -81,16 +81,19 @@ class Call:
         self._record = Record(self._label)
         self.is_closed = False
         """Whether the coordinator has said that an operator closed the period."""
+        self.has_compared = False
+        """Whether this call has finished the period, and has found its basis unchanged when it did."""
 
     def settle(self, is_table_new: bool = False) -> Outcome:
         rows = self._record.read_or_create(self._transactions)
         if rows and self._record.find_leftovers(self._transactions):
             self._warn(say.RECORD_LEFT_OVER(), "blocked")
             raise LeaseError(f"{self._label} did not begin: {say.RECORD_LEFT_OVER()}")
-        if outcome := _OF_RECORD.get((rows or {}).get(PERIOD, Row()).state):
+        period = (rows or {}).get(PERIOD, Row())
+        if outcome := _OF_RECORD.get(period.state):
             return self._logged(outcome)
         try:
-            return self._ask(rows or {}) or self._attempt(is_table_new or rows is None)
+            return self._ask(rows or {}) or self._attempt(is_table_new or rows is None, period.basis)
         except Waiting as waiting:
             self._report("waiting", str(waiting))
             return self._logged(Outcome.NOT_READY, f": {waiting}")
@@ -131,15 +134,18 @@ class Call:
             raise Waiting(reason)
         time.sleep(max(0, early_s))
 
-    def _attempt(self, is_table_new: bool) -> Outcome:
+    def _attempt(self, is_table_new: bool, stored_basis: str | None) -> Outcome:
         patience = Patience(self._job.kind, f"{self._job.name}/{self._period}", self._host.holder())
         # A new SQLite file is a new trial of a program, and declared output shows that it has no payouts.
         is_trial = is_table_new and self._job.deletes_output and self._transactions.is_sqlite
         here = place.find(self._transactions)
 
+        def gives_up(result: Json) -> bool:
+            return self._host.stop.is_asked or patience.has_ended(result)
+
         def start(**more: bool) -> Settlement:
             stop, data = self._host.stop, more | fields(payload=here and {"place": here})
-            run = self._host.start(self._period, data, lambda result: stop.is_asked or patience.has_ended(result))
+            run = self._host.start(self._period, data, gives_up, stored_basis)
             return Settlement(run, self._job, self._period, self._transactions, stop, self._warn)
 
         try:
@@ -171,6 +177,7 @@ class Call:
 
     def _finish(self, settlement: Settlement, is_table_new: bool) -> Outcome:
         settlement.settle(is_table_new)
+        self.has_compared = settlement.has_compared
         for doubt in settlement.doubts:
             self._warn(doubt, "changed")
         return self._logged(Outcome.FINISHED)

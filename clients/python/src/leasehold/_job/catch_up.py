@@ -30,6 +30,7 @@ class CatchUp:
         self._record = Record(f"{job.kind}/{job.name}")
         self._states: dict[str, PeriodState] = {}
         self._row: Row | None = None
+        self._just_compared: str | None = None  # the period whose completion was this call's last work
 
     def settle(self) -> Outcome:
         self._calendar._count_due(_backend.current.now())  # which refuses a first period in the far future
@@ -67,6 +68,8 @@ class CatchUp:
         call = Call(self._job, period, self._host._replace(report=self._report), self._transactions)
         try:
             outcome = call.settle(is_table_new)
+            if call.has_compared:
+                self._just_compared = period.name
             if call.is_closed:
                 log.info("%s was closed by an operator", run := self._job.run_of(period.name))
                 Record(run).mark(self._transactions, PeriodState.CLOSED)
@@ -188,6 +191,7 @@ class CatchUp:
         ):
             return
         periods = list(map(self._calendar._period, self._numbers(PeriodState.FINISHED)[-self._calendar._recent :]))
+        periods = [period for period in periods if period.name != self._just_compared]
         try:
             late_changes.compare(self._job, periods, self._transactions, self._report)
             if (spent_s := clock() - began) > FREE_S:

@@ -271,7 +271,11 @@ class _Loop:
         is_loose = not self._has_written and (scope.other_commits > 0 or not is_seen or was_loose)
         if is_loose and not was_loose and result is not DONE:
             log.warning(say.CHUNK_WROTE_APART(self._attempt))
-        state = progress.last_state if result is DONE else PartState.WROTE_ELSEWHERE if is_loose else PartState.WORKING
+        is_deferred = progress.defers(result is DONE)
+        if result is DONE:
+            state = PartState.ENDED if is_deferred else progress.last_state
+        else:
+            state = PartState.WROTE_ELSEWHERE if is_loose else PartState.WORKING
         after, note = before if result is DONE else position_text(result), row.note
         if result is not DONE and self._has_passed(before, after, row.commits):
             note = self._note_return(note, after)
@@ -280,8 +284,10 @@ class _Loop:
         if loss:
             self._is_spoiled = True
             raise BasisChanged.of(self._attempt, loss)
+        if is_deferred:
+            note = note._replace(uncompared=True)
         advanced = self._record.advance(opened.driver, self._part._key, row, state, after, note.text)
-        scope.is_deferred = progress.defers(result is DONE)
+        scope.is_deferred = is_deferred
         return advanced
 
     def _has_passed(self, before: str, after: str, commits: int) -> bool:

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from .. import _say as say
+from .._basis import fast_digest
 from .calendar import Period
 from .chunks import Chunk, Part, Work, ask, key_of
 from .decision import Cause, Fact
@@ -109,6 +110,9 @@ class Findings(dict[Fact, str]):
         changed = [label for (label, digest), old in zip(sources, stored, strict=False) if digest != old]
         what = " and ".join(changed) if len(stored) == len(sources) else "the list of what it reads"
         self[Fact.CHANGED] = f"{what} changed"
+        forms = [fast_digest.prefix_of(digest) for _, digest in sources]
+        if len(stored) == len(sources) and forms != [fast_digest.prefix_of(digest) for digest in stored]:
+            self[Fact.CHANGED] = say.OTHER_DIGEST_FORM()
         if self._job.after and self.earlier not in stored:  # no chunk compares that
             self.pop(Fact.ALL, None)
 

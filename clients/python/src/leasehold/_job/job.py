@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from .. import _say as say
+from .._basis import fast_digest
 from .._db.database import Source
 from .._link.kafka import log
 from .._wire import Json, check_name, fields
@@ -72,6 +73,17 @@ class Job:
         return self.discard is not None or self.deletes_output
 
     @property
+    def is_redoable(self) -> bool:
+        """Whether it can start over without an operator, whatever its chunks have committed."""
+        return self.can_discard and not self.keep
+
+    def prefers_fast_digests(self, stored_basis: str | None) -> bool:
+        """A period keeps its form. A host that lacks the fast form must start over, so the job must be able to."""
+        if stored_basis:
+            return fast_digest.PREFIX in stored_basis
+        return bool(self.output) and self.after is None and not self.keep
+
+    @property
     def is_release(self) -> bool:
         return self.conclude is not None
 
@@ -81,15 +93,17 @@ class Job:
         planned = self.calendar or self.output or self.version or self.after or self.ready
         return bool(planned or self.checks or self.totals or self.exempt or self.allow_empty)
 
-    def find_lacks(self) -> list[str | None]:
+    def find_lacks(self, has_uncompared_commits: bool) -> list[str | None]:
         """The codes of what `leasectl doctor` reports of it."""
         checks = {
             say.NO_OUTPUT: not (self.output or self.discard or self.after),
             say.NO_CHECK: self.sealing and not self.checks,
             say.NO_APPROVAL: self.is_unapproved,
+            say.UNCOMPARED_COMMITS: has_uncompared_commits,
             say.TABLES_UNSEEN: self.name in tables.unseen and not self.is_release,
         }
-        for check in filter(checks.get, (say.NO_OUTPUT, say.NO_CHECK)):  # the others are logged when they are found
+        # The others are logged when they are found.
+        for check in filter(checks.get, (say.NO_OUTPUT, say.NO_CHECK, say.UNCOMPARED_COMMITS)):
             log.info(check(f"{self.kind}/{self.name}"))
         return [check.code for check, applies in checks.items() if applies]
 

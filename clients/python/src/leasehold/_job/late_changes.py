@@ -5,11 +5,12 @@ import json
 from collections.abc import Callable
 
 from .. import _say as say
-from .._basis.watch import Watchers
+from .._basis import fast_digest
+from .._basis.watch import Watcher, Watchers
 from .._link.kafka import log
 from .._wire import Json, reason_of
 from .calendar import Period
-from .findings import digest_of_earlier, digests_in, hash_of
+from .findings import digest_of_earlier, digests_in
 from .job import Job, for_period
 from .record import PERIOD, PeriodState, Record, Row
 from .transactions import Transactions
@@ -30,7 +31,10 @@ def choose(job: Job, period: Period, keys: list[str], basis: str | None) -> dict
         following = job.calendar._period((job.calendar._number(period.name) or 0) + 1)
         with contextlib.closing(Watchers(job.guard_database)) as watchers:
             shared = {watcher.key for watcher in watchers.of(job.watch(following))}
-        chosen |= {key: digest for key, digest in zip(keys, digests[1:], strict=False) if key not in shared}
+        for key, digest in zip(keys, digests[1:], strict=False):
+            if key not in shared:
+                # The key names the form too, so that a client without that form passes over the digest.
+                chosen[fast_digest.prefix_of(digest) + key] = digest
     return chosen
 
 
@@ -41,12 +45,9 @@ def compare(job: Job, periods: list[Period], transactions: Transactions, report:
             row = record.read(transactions).get(PERIOD, Row())
             if row.state is not PeriodState.FINISHED or not (stored := row.plan.get("watched")):
                 continue
-            forms = {
-                one.key: one for own in watchers.of(for_period(job.watch, period)) for one in (own, own.as_before())
-            }
-            found = {key: hash_of(one.read_now()) for key, one in forms.items() if key in stored}
-            queries = " and ".join(str(forms[key]) for key, digest in found.items() if digest != stored[key])
-            reasons = [say.LATE_ROWS(queries)] if queries else []
+            found, changed = _read_again(run, watchers.of(for_period(job.watch, period)), stored)
+            tables = sorted({table for watcher in changed for table in watcher.sources})
+            reasons = [say.LATE_ROWS(", ".join(tables) or "the database")] if changed else []
             earlier = job.after and Record(job.run_of(period.name, job.after)).read(transactions).get(PERIOD)
             if _AFTER in stored and (digest := digest_of_earlier(earlier or None)) and digest != stored[_AFTER]:
                 found[_AFTER] = digest
@@ -54,6 +55,25 @@ def compare(job: Job, periods: list[Period], transactions: Transactions, report:
             for reason in reasons:
                 log.warning("%s has finished, but %s", run, reason)
                 report(period.name, {"code": "changed", "reason": reason_of(reason)})
-            if reasons:
-                plan = row.plan | {"watched": stored | found}
+            if found != stored:
+                plan = row.plan | {"watched": found}
                 record.replace(transactions, row, PeriodState.FINISHED, json.dumps(plan, ensure_ascii=False))
+
+
+def _read_again(run: str, watchers: list[Watcher], stored: dict[str, str]) -> tuple[dict[str, str], list[Watcher]]:
+    """Returns the digests to store, and the queries whose results have changed."""
+    found, changed = dict(stored), []
+    spellings = {watcher.key: watcher for own in watchers for watcher in (own, own.as_before())}
+    for key, watcher in spellings.items():
+        if before := found.pop(fast_digest.PREFIX + key, None):
+            watcher.prefer_fast_form()
+        elif not (before := found.get(key)):
+            continue
+        now = fast_digest.to_stored(watcher.read_now())
+        found[fast_digest.prefix_of(now) + key] = now
+        if fast_digest.prefix_of(now) != fast_digest.prefix_of(before):
+            log.warning("%s: %s, so only later changes will be reported", run, say.OTHER_DIGEST_FORM())
+        elif now != before:
+            log.info("%s: the result of this watched query has changed: %s", run, watcher)
+            changed.append(watcher)
+    return found, changed

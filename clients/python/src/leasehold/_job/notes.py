@@ -29,26 +29,32 @@ class Note(NamedTuple):
     touched: Touched = Touched()
     repeat: str | None = None
     """Why it may have written rows twice."""
+    uncompared: bool = False
+    """Whether one of its chunks has committed without reading the watched queries again."""
 
     @classmethod
     def of(cls, text: str | None, commits: int) -> "Note":
         """A part that committed without declared output may have written."""
         stored = parse_object(text)
         touched = Touched(frozenset(stored.get("reads", ())), frozenset(stored.get("writes", ())))
-        return cls(stored.get("wrote", commits > 0), stored.get("rows", {}), touched, stored.get("repeat"))
+        wrote = stored.get("wrote", commits > 0)
+        return cls(wrote, stored.get("rows", {}), touched, stored.get("repeat"), "uncompared" in stored)
 
     @classmethod
     def highest(cls, notes: Iterable["Note"]) -> "Note":
         wrote, rows, touched, repeat = False, Counts(), Touched(), None
+        uncompared = False
         for note in notes:
+            uncompared |= note.uncompared
             wrote, touched, repeat = wrote or note.wrote, touched.merge(note.touched), repeat or note.repeat
             rows |= {entry: max(count, rows.get(entry, 0)) for entry, count in note.rows.items()}
-        return cls(wrote, rows, touched, repeat)
+        return cls(wrote, rows, touched, repeat, uncompared)
 
     @property
     def text(self) -> str:
         names = {key: sorted(value) for key, value in self.touched._asdict().items() if value}
-        return json.dumps(fields(wrote=self.wrote, rows=self.rows, repeat=self.repeat) | names, ensure_ascii=False)
+        facts = fields(wrote=self.wrote, rows=self.rows, repeat=self.repeat, uncompared=self.uncompared or None)
+        return json.dumps(facts | names, ensure_ascii=False)
 
 
 def find_loss(expected: Mapping[str, int], counts: Counts) -> str | None:

@@ -11,6 +11,7 @@ from typing import Any, NoReturn
 from .. import _backend, _frameworks
 from .. import _say as say
 from .._attempt.checks import Check, ChunkScope
+from .._basis import fast_digest
 from .._errors import BasisChanged, CheckFailed, LeaseError, NotCommitted, Unsendable
 from .._link.kafka import log
 from .._link.link import clock
@@ -25,7 +26,7 @@ from .decision import Action, Cause, Fact
 from .detours import Detours
 from .entries import label_of
 from .failure import Ending, Mark
-from .findings import Findings, digests_in, hash_of
+from .findings import Findings, digests_in
 from .job import Job
 from .notes import Note
 from .output import Counts, Output
@@ -74,6 +75,9 @@ class Settlement(chunks.Progress):
         self._warn, self._warnings = warn, dict[str | None, str]()
         self.doubts: list[str] = []
         """What operators must check once the period has finished."""
+        self.has_compared = False
+        """Whether this attempt has completed the period, and found the basis that the output was computed from."""
+        self._attempt.pace.is_redoable = job.is_redoable and self._attempt.basis.has_watches
         self._report_at, self._has_failed = 0.0, threading.Event()
         self._is_mixed = self._is_unchecked = False
         self._block: Cause | None = None
@@ -119,7 +123,8 @@ class Settlement(chunks.Progress):
             raise Stopped
 
     def defers(self, is_last: bool) -> bool:
-        return not is_last and self._attempt.pace.is_spent
+        pace = self._attempt.pace
+        return pace.is_spent and (pace.is_redoable or not is_last)
 
     def note(self, part: Part, row: Row) -> None:
         self._rows[part._key] = row
@@ -203,7 +208,7 @@ class Settlement(chunks.Progress):
 
     @functools.cached_property
     def _digests(self) -> list[tuple[str, str]]:
-        return [(label, hash_of(text)) for label, text in self._attempt.basis.sources()]
+        return [(label, fast_digest.to_stored(text)) for label, text in self._attempt.basis.sources()]
 
     def _sources(self) -> list[tuple[str, str]]:
         return self._digests + [(f"the period of the job {self._job.after}", self._earlier or "-")] * bool(
@@ -304,7 +309,7 @@ class Settlement(chunks.Progress):
                 watched = late_changes.choose(self._job, self._period, self._attempt.basis.watch_keys(), period.basis)
                 totals = totals_of(chunks.ask(self._job.totals, chunk())) if self._job.totals else None
                 self._plan = period.plan | fields(rows=counts or None, totals=totals, watched=watched or None)
-                self._plan |= seal | fields(input=changed_input, lacks=self._job.find_lacks() or None)
+                self._plan |= seal | fields(input=changed_input, lacks=self._find_lacks() or None)
                 self._plan |= self._job.conclude(chunk()) if self._job.conclude else {}
                 if seal:
                     run = self._job.run_of(self._period.name)
@@ -319,12 +324,19 @@ class Settlement(chunks.Progress):
                 self._record.update_period(opened.driver)
             else:
                 self._record.mix(opened.driver, is_outdated=cause is Cause.BASIS)
+            scope.completes_redoable_job = self._job.is_redoable
             scope.is_deferred = False
+        self.has_compared = Fact.CHANGED not in findings
         if self._attempt.basis.compares_at_close and (action is Action.FINISH or cause is Cause.CHECK):
             self._confirm(PeriodState.COMPLETE if action is Action.FINISH else None)
         if cause and action is not Action.START_OVER:
             self._refuse(action, cause, findings.explain(cause))
         return findings.explain(cause) if cause else None
+
+    def _find_lacks(self) -> list[str | None]:
+        basis = self._attempt.basis
+        only_watches = basis.has_watches and not basis.guarded_types()
+        return self._job.find_lacks(only_watches and any(row.note.uncompared for row in self._rows.values()))
 
     def _seal(self, driver: Any, plan: Json) -> Json:
         """The members of the plan. A fault stops only the release, because the rows themselves may be right."""

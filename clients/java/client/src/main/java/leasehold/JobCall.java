@@ -401,17 +401,16 @@ public final class JobCall {
                 new Coverage(exempt, source(), replica, () -> typesOf(span), () -> queriesOf(span)),
                 sealed == null ? null : Sealed.describe(output, sealed, currency), release);
         var call = new Call(ofJob.of(ofJob.run() + "/" + span.name()), declared, reporter, client.stopping,
-                client::holder, (again, payload, givesUp) -> start(span, again, payload, givesUp, unheard),
-                run -> (RunAttempt) run.attempt);
+                client::holder, request -> start(span, request, unheard), run -> (RunAttempt) run.attempt);
         return call.execute(attempt -> code.handle(new JobPeriod(attempt)));
     }
 
-    private Run start(Span span, boolean again, Object payload, Predicate<JsonNode> givesUp, Unheard unheard) {
+    private Run start(Span span, Call.StartRequest request, Unheard unheard) {
         RunBuilder run = client.run(kind, job + "/" + span.name()).waitUpTo(Duration.ofMinutes(1)).afresh(true)
-                .again(again).resume(true).transactional(true).requireGuarded(true).ofJob(job, givesUp)
-                .database(source());
-        if (payload != null) {
-            run.payload(payload);
+                .again(request.again()).resume(true).transactional(true).requireGuarded(true)
+                .ofJob(job, request.givesUp(), request.prefersFastDigests()).database(source());
+        if (request.payload() != null) {
+            run.payload(request.payload());
         }
         reads.forEach(resources -> run.resources(resources.apply(periodOf(span))));
         queriesOf(span).forEach(query -> run.watch(query.sql(), query.parameters()));

@@ -53,6 +53,7 @@ public final class RunBuilder {
     private boolean allowsMixing;
     private boolean isTransactional;
     private boolean isSparing;
+    private boolean prefersFastDigests;
     private Consumer<Lease> onLost = lease -> { };
     private Predicate<JsonNode> givesUp = refusal -> false;
 
@@ -239,9 +240,10 @@ public final class RunBuilder {
     }
 
     /** The predicate gets each refusal that the start would wait out. */
-    RunBuilder ofJob(String job, Predicate<JsonNode> endsWait) {
+    RunBuilder ofJob(String job, Predicate<JsonNode> endsWait, boolean fastDigests) {
         options.put("job", job);
         givesUp = endsWait;
+        prefersFastDigests = fastDigests;
         return this;
     }
 
@@ -288,6 +290,9 @@ public final class RunBuilder {
         try {
             attempt.report(attempt.activity.reporting("pinning its rows", () -> {
                 cover(attempt, parts);
+                if (prefersFastDigests) {
+                    placed.forEach(Watch::preferFastForm);
+                }
                 return basis.fix(Math.max(0, start.until() - Link.now()));
             }));
             attempt.check();

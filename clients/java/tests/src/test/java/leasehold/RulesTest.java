@@ -32,8 +32,10 @@ import java.util.stream.StreamSupport;
 import javax.sql.DataSource;
 import leasehold.internal.attempt.Ledger;
 import leasehold.internal.attempt.Moment;
+import leasehold.internal.attempt.Pace;
 import leasehold.internal.backend.Backend;
 import leasehold.internal.basis.Digests;
+import leasehold.internal.basis.FastDigest;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.ColumnTime;
 import leasehold.internal.jdbc.Dialect;
@@ -207,6 +209,14 @@ class RulesTest {
     @Test
     void postgresqlGetsTheSharedStatement() {
         assertEquals(words(RuleTables.read("watch.sql")), words(Query.POSTGRESQL));
+        assertEquals(words(RuleTables.read("fast_watch.sql")), words(FastDigest.STATEMENT));
+    }
+
+    @TestFactory
+    Stream<DynamicTest> paces() {
+        return each("paces", 5, row -> assertEquals(row.get(4).equals("defers"),
+                Pace.exceedsBudget(row.get(0).equals("redoable"), Long.parseLong(row.get(1)),
+                        Long.parseLong(row.get(2)), Long.parseLong(row.get(3)))));
     }
 
     @TestFactory

@@ -61,8 +61,8 @@ public class Attempt {
         /** Whether this one leaves the comparisons to a later one, given what the pace says. */
         boolean defers(Collection<Connection> used, boolean isSpent);
 
-        /** Whether this commit ends a part or the period. In the test kit, its connection may have only read. */
-        boolean isLast();
+        /** Whether the job has decided that this commit compares. In the test kit, it may have only read. */
+        boolean mustCompare();
 
         /** Comes before a DELETE or TRUNCATE of the work. The table is empty if the text does not show just one. */
         void beforeDelete(String table);
@@ -220,7 +220,7 @@ public class Attempt {
         checkWrite();
         Checks.Verdict verdict;
         Set<Moment.Fact> all = new HashSet<>(facts);
-        if (pacing != null && pacing.isLast()) {
+        if (pacing != null && pacing.mustCompare()) {
             all.add(Moment.Fact.WROTE);
         }
         boolean wrote = all.contains(Moment.Fact.WROTE);

@@ -66,6 +66,7 @@ public final class Basis implements Checks {
         }
         long until = Link.now() + Math.max(waitMs, PATIENCE_MS);
         List<String> watched = watches.stream().map(watch -> takeOnceReplicated(watch, until)).toList();
+        attempt.pace.firstDigestMs = watches.stream().mapToLong(Watch::firstDigestMs).sum();
         return Digests.of(pinned, watched, attempt.grant.path("earlier_digest").textValue(), () -> {
             List<String> old = watches.stream().map(Watch::readOld).toList();
             return watches.stream().allMatch(Watch::isUnchanged) ? old : List.of(); // else it is of other rows
@@ -78,7 +79,7 @@ public final class Basis implements Checks {
         String rows = pinned != null ? pinned : types.isEmpty() ? standIn : verifier.digestRows();
         return Stream.concat(Stream.of(new Source("the guarded rows of " + String.join(", ", types), rows)),
                 watches.stream().map(watch -> new Source("the result of " + watch, watch.first())))
-                .map(source -> new Source(source.name(), Digests.hash(source.digest()))).toList();
+                .map(source -> new Source(source.name(), FastDigest.toStored(source.digest()))).toList();
     }
 
     @Override

@@ -48,14 +48,18 @@ public record Query(String sql, Object[] parameters) {
     }
 
     public String read(Connection connection) throws SQLException {
-        if (Dialect.of(connection) == Dialect.POSTGRESQL
-                && connection.getMetaData().getDatabaseMajorVersion() >= MATERIALIZED_SINCE) {
-            String query = new SqlText(sql, Dialect.POSTGRESQL).asSubquery();
-            if (query != null) {
-                return Dialect.value(connection, POSTGRESQL.replace("{query}", query), parameters);
-            }
+        String subquery = asSubquery(connection);
+        if (subquery != null) {
+            return Dialect.value(connection, POSTGRESQL.replace("{query}", subquery), parameters);
         }
         return Interceptor.exempt(() -> rows(connection, false)).text();
+    }
+
+    /** Returns null unless the server can compute the digest by itself. */
+    String asSubquery(Connection connection) throws SQLException {
+        boolean isAble = Dialect.of(connection) == Dialect.POSTGRESQL
+                && connection.getMetaData().getDatabaseMajorVersion() >= MATERIALIZED_SINCE;
+        return isAble ? new SqlText(sql, Dialect.POSTGRESQL).asSubquery() : null;
     }
 
     /** As release 0.3.0 did, from the driver's text for each value. */

@@ -9,6 +9,7 @@ import leasehold.NotCommittedException;
 import leasehold.internal.jdbc.Borrowed;
 import leasehold.internal.jdbc.Database;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.link.Link;
 import leasehold.internal.text.Say;
 
 /** A watched query of one attempt, in one database. Each reading looks where the first one did. Thread-safe. */
@@ -28,6 +29,8 @@ public final class Watch {
     private volatile String address;
     private volatile String schema;
     private volatile String first;
+    private volatile long firstDigestMs;
+    private volatile boolean isFast;
 
     public Watch(Query query, DataSource source, DataSource replica, boolean followsWork) {
         this.query = query;
@@ -36,15 +39,26 @@ public final class Watch {
         database = new Database(source);
     }
 
+    /** Makes the following digests fast, if each of the query's servers has that form. */
+    public void preferFastForm() {
+        Borrowed.Work<Boolean> isAvailable = connection -> FastDigest.isAvailable(query, connection);
+        isFast = read(isAvailable) && (replica == null || replica.read(isAvailable));
+    }
+
     /** Takes the text that later ones must equal. Null while the replica gives another. */
     String take() {
-        first = read(query::read);
-        return replica == null || first.equals(replica.read(query::read)) ? first : null;
+        first = read(connection -> {
+            long began = Link.now();
+            String text = digest(connection);
+            firstDigestMs = Link.now() - began;
+            return text;
+        });
+        return replica == null || first.equals(replica.read(this::digest)) ? first : null;
     }
 
     /** In the form that a job stores. */
     public String digestNow() {
-        return Digests.hash(read(query::read));
+        return FastDigest.toStored(read(this::digest));
     }
 
     /** Whether an earlier release would store that digest for the present rows, under a driver's wrapper. */
@@ -57,19 +71,23 @@ public final class Watch {
         return first;
     }
 
+    long firstDigestMs() {
+        return firstDigestMs;
+    }
+
     String readOld() {
         return read(query::readOld);
     }
 
     boolean isUnchanged() {
-        return first.equals(read(query::read)) && (replica == null || first.equals(replica.read(query::read)));
+        return first.equals(read(this::digest)) && (replica == null || first.equals(replica.read(this::digest)));
     }
 
     /** A migration that waits for the work's open transaction blocks this query, and the application behind it. */
     boolean isUnchangedBesideWork() {
         try {
-            return first.equals(read(query::read, DEADLOCK_S))
-                    && (replica == null || first.equals(replica.read(query::read)));
+            return first.equals(read(this::digest, DEADLOCK_S))
+                    && (replica == null || first.equals(replica.read(this::digest)));
         } catch (LeaseException error) {
             if (error.getCause() instanceof SQLException sql
                     && (sql.getErrorCode() == LOCK_TIMEOUT_MYSQL || "55P03".equals(sql.getSQLState()))) {
@@ -94,7 +112,7 @@ public final class Watch {
             Dialect.query(work, "SAVEPOINT leasehold_watch");
         }
         try {
-            return first.equals(query.read(work));
+            return first.equals(digest(work));
         } catch (SQLException error) {
             if (!isMeaningless(error)) {
                 throw error;
@@ -116,12 +134,16 @@ public final class Watch {
         return "the watched query " + query;
     }
 
-    private String read(Borrowed.Work<String> reading) {
+    private String digest(Connection connection) throws SQLException {
+        return isFast ? FastDigest.read(query, connection) : query.read(connection);
+    }
+
+    private <T> T read(Borrowed.Work<T> reading) {
         return read(reading, 0);
     }
 
     /** In a new transaction, which waits that long for a table's lock; 0 stands for the session's limit. */
-    private String read(Borrowed.Work<String> reading, int lockSeconds) {
+    private <T> T read(Borrowed.Work<T> reading, int lockSeconds) {
         try (Borrowed borrowed = address == null ? database.borrowLikeWork() : database.borrow(false)) {
             if (address == null) {
                 dialect = Dialect.of(borrowed.connection);

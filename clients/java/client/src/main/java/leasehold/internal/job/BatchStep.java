@@ -184,6 +184,9 @@ public final class BatchStep {
             if (isApart) {
                 probe.noteWritesApart();
             }
+            if (period.defers(false)) {
+                probe.noteUncompared();
+            }
             if (own != null && !isApart) {
                 own.beforeCommit(connection, own.hasAdded() ? probe.measure(false) : null);
             } else if (isApart || Interceptor.mayHaveWritten(connection)) {
@@ -247,7 +250,7 @@ public final class BatchStep {
         /** One row is enough, and one more each when the step first writes, finds rows, or uses another table. */
         private void addLooseRow(Note note) throws SQLException {
             if (loose == null || note.wrote() && !loose.wrote() || note.hasRows() && !loose.hasRows()
-                    || !note.touched().equals(loose.touched())) {
+                    || !note.touched().equals(loose.touched()) || note.uncompared() && !loose.uncompared()) {
                 long fence = held.run().fence();
                 looseKey = Wire.reason(name, NAME_CHARACTERS) + " @" + fence + "."
                         + period.batch().nextLooseNumber();

@@ -13,6 +13,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.stream.Stream;
 import leasehold.internal.attempt.TimeParameter;
+import leasehold.internal.basis.FastDigest;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.text.Say;
@@ -118,12 +119,12 @@ public final class Bounds {
             return Dialect.of(connection) == Dialect.MYSQL;
         }
         String zone = Dialect.value(connection, "SHOW TimeZone");
-        String own = query.read(connection);
+        String own = FastDigest.readInAnyForm(query, connection);
         return !own.equals(readIn("-12", query, connection)) && own.equals(readIn(zone, query, connection));
     }
 
     private static String readIn(String zone, Query query, Connection connection) throws SQLException {
         Dialect.query(connection, "SELECT set_config('TimeZone', ?, true)", zone);
-        return query.read(connection);
+        return FastDigest.readInAnyForm(query, connection);
     }
 }

@@ -45,6 +45,8 @@ public final class CalendarCall implements Reporter {
     /** Whether its row has its terms, for a release that names no calendar. */
     private final boolean storesTerms;
     private CalendarRow jobRow;
+    /** The period whose completion was this call's last work, or null. */
+    private String justCompared;
     private JsonNode lastAnswer = Wire.object();
 
     /** The history is that of {@code kind/job}. */
@@ -93,6 +95,11 @@ public final class CalendarCall implements Reporter {
             jobRow.change(row -> row.put("reported", digest).put("reported_at", clock.get().getEpochSecond()));
         }
         return lastAnswer;
+    }
+
+    @Override
+    public void noteCompared(String period) {
+        justCompared = period;
     }
 
     /** A period that an operator has closed counts as finished before. */
@@ -208,9 +215,9 @@ public final class CalendarCall implements Reporter {
 
     private void compareAgain(LateChanges.Watches watches) {
         List<Span> finished = calendar.due(clock.get()).filter(one -> is(one.name(), State.Whole.FINISHED)).toList();
-        new LateChanges(history, terms.after, watches, this).compare(
-                finished.subList(Math.max(0, finished.size() - calendar.unit.recent), finished.size()), jobRow,
-                clock.get());
+        List<Span> recent = finished.stream().skip(Math.max(0, finished.size() - calendar.unit.recent))
+                .filter(period -> !period.name().equals(justCompared)).toList();
+        new LateChanges(history, terms.after, watches, this).compare(recent, jobRow, clock.get());
     }
 
     private boolean isDue(String digest) {

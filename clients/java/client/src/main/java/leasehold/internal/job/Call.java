@@ -23,11 +23,10 @@ import leasehold.internal.text.Say;
 
 /** A call of a job for one period: it finds out whether there is anything to do, and starts the period's run. */
 public record Call(History history, Declared declared, Reporter reporter, Stopping stopping, Supplier<String> holder,
-        Starter starter, Function<Run, RunAttempt> attemptOf) {
-    public interface Starter {
-        /** The payload may be null. {@code givesUp} says which refusals end the wait. */
-        Run start(boolean again, Object payload, Predicate<JsonNode> givesUp);
-    }
+        Function<StartRequest, Run> starter, Function<Run, RunAttempt> attemptOf) {
+    /** The payload may be null. {@code givesUp} says which refusals end the wait. */
+    public record StartRequest(boolean again, Object payload, Predicate<JsonNode> givesUp,
+            boolean prefersFastDigests) {}
 
     /** One that finds before its first step that it must start over, one that finds it later, and the last. */
     private static final int ATTEMPTS = 3;
@@ -165,7 +164,9 @@ public record Call(History history, Declared declared, Reporter reporter, Stoppi
 
     private PeriodAttempt start(boolean again, String place) {
         Object payload = place == null ? null : Wire.object().put("place", place);
-        return new PeriodAttempt(this, starter.start(again, payload, new Patience()));
+        Row period = history.read().get(History.PERIOD);
+        boolean isFast = declared.prefersFastDigests(period == null ? null : period.basis());
+        return new PeriodAttempt(this, starter.apply(new StartRequest(again, payload, new Patience(), isFast)));
     }
 
     private JobOutcome afterEnd(FinalException refusal, String place) {

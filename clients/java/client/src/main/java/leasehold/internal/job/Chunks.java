@@ -25,6 +25,9 @@ public final class Chunks<P> {
         /** Throws if the loop must end. */
         void beforeChunk();
 
+        /** Whether a chunk that commits now leaves the watched queries to a later commit. */
+        boolean defers(boolean endsLoop);
+
         /** Comes last in a chunk's transaction. */
         default void beforeCommit(String part, boolean endsLoop) {}
 
@@ -121,7 +124,7 @@ public final class Chunks<P> {
         }
     }
 
-    /** Commits the chunks that follow {@code first}. The last one has {@code lastState}. */
+    /** Commits the chunks that follow {@code first}. The last one has {@code lastState} if it compares. */
     void run(Row first, Counts.Part counts, State.Part lastState) {
         for (row = first; !row.hasEnded(); owner.committed(part, row)) {
             owner.beforeChunk();
@@ -186,8 +189,15 @@ public final class Chunks<P> {
         if (!history.table().delete(open.connection(), history.run(), mark())) {
             throw new NotCommittedException(Say.CHUNK_AFTER_ROLLBACK.of(lease), null);
         }
-        scope.mustCompare = result == null;
-        State state = result == null ? lastState : isLoose ? State.Part.WROTE_APART : State.Part.WORKING;
+        boolean isDeferred = owner.defers(result == null);
+        scope.mustCompare = !isDeferred;
+        if (isDeferred) {
+            probe.noteUncompared();
+        }
+        State state = isLoose ? State.Part.WROTE_APART : State.Part.WORKING;
+        if (result == null) {
+            state = isDeferred ? State.Part.ENDED : lastState;
+        }
         Row next = row.next(state, after).noting(probe.measure(result == null));
         history.replace(open.connection(), part, row, next);
         owner.beforeCommit(part, result == null);

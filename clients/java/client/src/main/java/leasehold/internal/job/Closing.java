@@ -66,6 +66,10 @@ final class Closing {
             Link.LOG.info(Say.NO_CHECK.of(history.job()));
             codes.add(Say.NO_CHECK.code());
         }
+        if (record.sumNotes().uncompared() && declared.onlyWatches()) {
+            Link.LOG.info(Say.UNCOMPARED_COMMITS.of(history.job()));
+            codes.add(Say.UNCOMPARED_COMMITS.code());
+        }
         if (declared.release() == null && Touched.isUnseen(history.job())) {
             codes.add(Say.TABLES_UNSEEN.code());
         }

@@ -84,6 +84,7 @@ final class Counts {
             private Map<String, Long> counted;
             private Touched touched = Touched.NONE;
             private String repeat;
+            private boolean isUncompared;
 
             private Probe(Connection connection) throws SQLException {
                 this.connection = connection;
@@ -123,6 +124,10 @@ final class Counts {
                 wrote = true;
             }
 
+            void noteUncompared() {
+                isUncompared = true;
+            }
+
             /** Only the part's first reason is kept. */
             void noteRepeat(String reason) {
                 if (note.repeat() == null) {
@@ -156,7 +161,7 @@ final class Counts {
                 Note last = note;
                 return new Note(wrote || last.wrote(), counted != null ? counted : last.rows(),
                         last.touched().merge(touched), Math.max(step, last.step()),
-                        last.repeat() != null ? last.repeat() : repeat);
+                        last.repeat() != null ? last.repeat() : repeat, isUncompared || last.uncompared());
             }
 
             /** A part that has only ever lowered a count is one that deletes. */

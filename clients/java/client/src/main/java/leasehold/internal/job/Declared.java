@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import leasehold.internal.basis.FastDigest;
 
 /**
  * What a job says about one of its periods, apart from its basis and its steps.
@@ -32,6 +33,19 @@ public record Declared(String kind, Span period, boolean hasColumnZone, Duration
     /** Whether it says more than a job of release 0.4.0 could. Others get a report where this one is refused. */
     boolean isStrict() {
         return !isEmpty() || allowsEmpty || !coverage.exempt().isEmpty();
+    }
+
+    /** A period keeps its form. A host that lacks the fast form must start over, so the job must be able to. */
+    boolean prefersFastDigests(String storedBasis) {
+        if (storedBasis != null) {
+            return storedBasis.contains(FastDigest.PREFIX);
+        }
+        return output.isDeclared() && after == null && output.kept().isEmpty();
+    }
+
+    /** Whether it has a watched query, and no guarded rows. */
+    boolean onlyWatches() {
+        return coverage.types().get().isEmpty() && !coverage.watches().get().isEmpty();
     }
 
     String afterRun() {

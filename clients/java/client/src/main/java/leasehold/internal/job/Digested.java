@@ -9,6 +9,8 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import leasehold.internal.attempt.Checks.Source;
+import leasehold.internal.basis.FastDigest;
+import leasehold.internal.text.Say;
 
 /**
  * An attempt's basis, in the form of the period's row: a digest of the guarded rows, one of each watched query, and one
@@ -40,6 +42,10 @@ public final class Digested {
     /** Names what differs from the stored basis. Null if nothing does. */
     String findChange(String stored) {
         List<String> old = digestsIn(stored);
+        List<String> forms = sources.stream().map(Source::digest).map(FastDigest::prefixOf).toList();
+        if (old.size() == sources.size() && !forms.equals(old.stream().map(FastDigest::prefixOf).toList())) {
+            return Say.OTHER_DIGEST_FORM.of();
+        }
         String names = old.size() != sources.size() ? "the list of what it reads"
                 : IntStream.range(0, old.size()).filter(i -> !old.get(i).equals(sources.get(i).digest()))
                         .mapToObj(i -> sources.get(i).name()).collect(Collectors.joining(" and "));
@@ -61,8 +67,9 @@ public final class Digested {
         Map<String, String> digests = new HashMap<>();
         if (declared.hasCalendar() && old.size() == sources.size()) {
             List<String> keys = declared.watchKeys().get();
+            // The key names the form too, so that a client without that form passes over the digest.
             IntStream.range(0, keys.size()).filter(i -> keys.get(i) != null)
-                    .forEach(i -> digests.put(keys.get(i), old.get(i + 1)));
+                    .forEach(i -> digests.put(FastDigest.prefixOf(old.get(i + 1)) + keys.get(i), old.get(i + 1)));
             if (afterDigest != null && declared.release() == null) {
                 digests.put(AFTER, afterDigest);
             }

@@ -46,11 +46,11 @@ record JobCommits(boolean canCompare, Consumer<Collection<Connection>> onWriteOu
                 onWriteOutside.accept(used);
             }
         }
-        return !canCompare || isSpent && !isLast();
+        return !canCompare || isSpent && !mustCompare();
     }
 
     @Override
-    public boolean isLast() {
+    public boolean mustCompare() {
         Chunks.Scope scope = Chunks.scope();
         return scope != null && scope.isClosing && scope.mustCompare;
     }

@@ -8,11 +8,15 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Function;
 import javax.sql.DataSource;
 import leasehold.internal.basis.Digests;
+import leasehold.internal.basis.FastDigest;
 import leasehold.internal.basis.Query;
 import leasehold.internal.basis.Watch;
+import leasehold.internal.jdbc.Sources;
 import leasehold.internal.link.Link;
 import leasehold.internal.text.Say;
 
@@ -66,18 +70,18 @@ public record LateChanges(History history, String after, Watches watches, Report
             return;
         }
         ObjectNode digests = plan.watched().deepCopy();
-        List<String> changed = new ArrayList<>();
+        List<Query> changed = new ArrayList<>();
         for (Query query : watches.of.apply(period)) {
-            var watch = new Watch(query, watches.database, null, false);
-            String stored = digests.path(keyOf(query)).textValue();
-            if (stored != null && replace(digests, keyOf(query), watch.digestNow())
-                    && !watch.hasWrappedDigest(stored)) {
-                changed.add(watch.toString());
+            if (readAgain(runOf(period), query, digests)) {
+                Link.LOG.info("{}: the result of this watched query has changed: {}", runOf(period), query);
+                changed.add(query);
             }
         }
         List<String> reasons = new ArrayList<>();
         if (!changed.isEmpty()) {
-            reasons.add(Say.LATE_ROWS.of(String.join(" and ", changed)));
+            Set<String> tables = new TreeSet<>();
+            changed.forEach(query -> tables.addAll(Sources.of(query.sql())));
+            reasons.add(Say.LATE_ROWS.of(tables.isEmpty() ? "the database" : String.join(", ", tables)));
         }
         String redone = after == null ? null : Readiness.of(after, earlierJob).afterDigest();
         if (redone != null && digests.has(Digested.AFTER) && replace(digests, Digested.AFTER, redone)) {
@@ -87,11 +91,31 @@ public record LateChanges(History history, String after, Watches watches, Report
             Link.LOG.warn("{} has finished, but {}", runOf(period), reason);
             reporter.report(period.name(), Reporter.Code.CHANGED, reason);
         }
-        if (!reasons.isEmpty()) {
+        if (!digests.equals(plan.watched())) {
             // Each change is reported once, so that an operator's dismissal lasts.
             history.of(runOf(period)).writeUnleased(row,
                     row.next(State.Whole.FINISHED, plan.with("watched", digests).text()));
         }
+    }
+
+    /** Puts the query's present digest in the place of the stored one, and returns whether its result has changed. */
+    private boolean readAgain(String run, Query query, ObjectNode digests) {
+        var watch = new Watch(query, watches.database, null, false);
+        String key = keyOf(query);
+        String before = digests.path(key).textValue();
+        if (digests.has(FastDigest.PREFIX + key)) {
+            before = digests.remove(FastDigest.PREFIX + key).asText();
+            watch.preferFastForm();
+        } else if (before == null) {
+            return false;
+        }
+        String now = watch.digestNow();
+        digests.put(FastDigest.prefixOf(now) + key, now);
+        if (!FastDigest.prefixOf(now).equals(FastDigest.prefixOf(before))) {
+            Link.LOG.warn("{}: {}, so only later changes will be reported", run, Say.OTHER_DIGEST_FORM.of());
+            return false;
+        }
+        return !now.equals(before) && !watch.hasWrappedDigest(before);
     }
 
     /** Whether it was another. */

@@ -16,10 +16,11 @@ import leasehold.internal.link.Wire;
  * @param rows the period's rows in each table, when the part last counted them
  * @param step how many steps the code had named before the part's
  * @param repeat why it may have written rows twice, or null
+ * @param uncompared whether one of its chunks has committed without reading the watched queries again
  */
-record Note(boolean wrote, Map<String, Long> rows, Touched touched, int step, String repeat) {
+record Note(boolean wrote, Map<String, Long> rows, Touched touched, int step, String repeat, boolean uncompared) {
     Note(boolean wrote, Map<String, Long> rows) {
-        this(wrote, rows, Touched.NONE, 0, null);
+        this(wrote, rows, Touched.NONE, 0, null, false);
     }
 
     /** A part that committed without a note, as an earlier release's does, may have written. */
@@ -28,7 +29,7 @@ record Note(boolean wrote, Map<String, Long> rows, Touched touched, int step, St
         return new Note(stored.path("wrote").asBoolean(part != null && part.commits() > 0),
                 countsIn(stored.path("rows")),
                 new Touched(namesIn(stored.path("reads")), namesIn(stored.path("writes"))),
-                stored.path("step").asInt(), stored.path("repeat").textValue());
+                stored.path("step").asInt(), stored.path("repeat").textValue(), stored.has("uncompared"));
     }
 
     /** Empty unless the text is a JSON object. */
@@ -55,7 +56,7 @@ record Note(boolean wrote, Map<String, Long> rows, Touched touched, int step, St
         Map<String, Long> highest = new HashMap<>(rows);
         other.rows.forEach((entry, count) -> highest.merge(entry, count, Math::max));
         return new Note(wrote || other.wrote, highest, touched.merge(other.touched), Math.max(step, other.step),
-                repeat != null ? repeat : other.repeat);
+                repeat != null ? repeat : other.repeat, uncompared || other.uncompared);
     }
 
     String text() {
@@ -63,6 +64,7 @@ record Note(boolean wrote, Map<String, Long> rows, Touched touched, int step, St
                 .set("rows", Wire.JSON.valueToTree(rows));
         touched.reads().forEach(table -> note.withArray("reads").add(table));
         touched.writes().forEach(table -> note.withArray("writes").add(table));
+        Wire.flag(note, "uncompared", uncompared);
         return (repeat == null ? note : note.put("repeat", repeat)).toString();
     }
 

@@ -77,6 +77,7 @@ public final class Period implements Chunks.Owner {
         attempt.pacing = new JobCommits(true, this::noteWriteOutside, batch::noteDelete, this::noteWrite,
                 this::noteRead, warnings::noteTime);
         attempt.pace.isSparing = true;
+        attempt.pace.isRedoable = isRedoable();
     }
 
     /** Null unless the lease is that of a job whose code is running. */
@@ -107,6 +108,7 @@ public final class Period implements Chunks.Owner {
         }
         discard = Objects.requireNonNull(action);
         findings.noteFunction();
+        attempt.pace.isRedoable = isRedoable();
         distrustLastChunks();
         obey(true);
     }
@@ -151,6 +153,11 @@ public final class Period implements Chunks.Owner {
     public void beforeChunk() {
         halts.poll();
         halts.throwIfAny();
+    }
+
+    @Override
+    public boolean defers(boolean endsLoop) {
+        return attempt.pace.isSpent() && (attempt.pace.isRedoable || !endsLoop);
     }
 
     @Override
@@ -351,6 +358,11 @@ public final class Period implements Chunks.Owner {
             throw new NotCommittedException(run + ": a chunk committed by itself, and then failed", null);
         }
         record.parts.putAll(rows);
+    }
+
+    /** Whether a change of a watched query makes it start over without an operator, whatever it has committed. */
+    private boolean isRedoable() {
+        return attempt.checks.haveWatches() && canDiscard() && declared.output().kept().isEmpty();
     }
 
     private boolean mustCompareAtClose() {

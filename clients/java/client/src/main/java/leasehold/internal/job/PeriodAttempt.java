@@ -204,6 +204,9 @@ final class PeriodAttempt {
         if (decision.cause() == Cause.BASIS || findings.facts.contains(Fact.UNREADY)) {
             record.outdate();
         }
+        if (decision.is(Action.FINISH) && basis.findChange(record.period.basis()) == null) {
+            call.reporter().noteCompared(call.declared().period().name());
+        }
         String reason = findings.explain(decision.cause());
         return switch (decision.action()) {
             case FINISH -> finish(doubts);

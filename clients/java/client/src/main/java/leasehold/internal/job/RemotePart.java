@@ -64,6 +64,11 @@ public final class RemotePart implements Chunks.Owner {
     }
 
     @Override
+    public boolean defers(boolean endsLoop) {
+        return true;
+    }
+
+    @Override
     public void committed(String part, Row row) {}
 
     @Override

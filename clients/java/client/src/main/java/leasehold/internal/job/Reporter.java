@@ -15,6 +15,9 @@ public interface Reporter {
     /** Sends the command {@code report}, and returns its answer. */
     JsonNode send(String period, ObjectNode data);
 
+    /** Tells the call that the period's completion has just found its basis unchanged. Nothing is sent. */
+    default void noteCompared(String period) {}
+
     /** The code and the reason are null if nothing is in the way. */
     default JsonNode report(String period, Code code, String reason) {
         return send(period, code == null ? Wire.object() : Wire.object()

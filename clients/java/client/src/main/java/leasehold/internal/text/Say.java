@@ -18,7 +18,7 @@ public interface Say {
     Message READ_IN_REPLICA = new Message("read_in_replica", "its code reads {0} in another database than the one that is guarded or watched. A replica may lag, and then has old values. {1}");
     Message ZONE_MISMATCH = new Message("zone_mismatch", "{0}");
     Message PROTECTION_UNCHECKED = new Message("protection_unchecked", "it could not tell whether the tables that it reads are protected; its log says why");
-    Message LATE_ROWS = new Message("late_rows", "the result of {0} has changed since");
+    Message LATE_ROWS = new Message("late_rows", "the rows that it read from {0} have changed since");
     Message EARLIER_REDONE = new Message("earlier_redone", "the period of the job {0} has changed since");
     Message INPUT_CHANGED = new Message("input_changed", "the job {0} finished with {1} rows in {2}, and this job found {3}");
     Message BLIND_START_OVER = new Message("blind_start_over", "it started over, and could not see which tables its chunks had written. Whatever its discard has left, such as a balance, was written twice: check that. Its log says how to let the job see that on this server");
@@ -90,9 +90,11 @@ public interface Say {
     Message TABLES_UNSEEN = new Message("tables_unseen", "{0} cannot see which tables its chunks use, so it will not report one that is unprotected{1}");
     Message NO_OUTPUT = new Message("no_output", "{0} declares no output, so it cannot notice rows that other code has written, or start over by itself");
     Message NO_CHECK = new Message("no_check", "{0} seals a period that no check has compared with a control total");
+    Message UNCOMPARED_COMMITS = new Message("uncompared_commits", "{0} has no guard, and committed some chunks without comparing its watched queries. If a value was changed and changed back meanwhile, some amounts may come from the temporary value");
     Message NO_QUARANTINE = new Message("no_quarantine", "the deleter of {0} has no quarantine, so a file is lost at once if its check misses a reference");
     Message MARKED_TO_DISCARD = new Message(null, "an operator or an earlier attempt has marked its output to be discarded");
     Message CHANGED_WHILE_RUNNING = new Message(null, "what it reads changed while its chunks ran");
+    Message OTHER_DIGEST_FORM = new Message(null, "its stored digests have a form that this database server does not give");
     Message CHANGED_WITHOUT_TRIGGER = new Message(null, "its guarded rows have changed without a trigger, as by replication");
     Message ROWS_NOT_COMPARED = new Message(null, "{0} has not finished: its guarded rows could not be compared");
     Message OUTPUT_UNSEEN = new Message(null, "its chunks have changed rows, but its output {0} has none of this period; the declared output may be wrong");
