@@ -110,6 +110,16 @@ def test_digest__statement_is_that_of_the_table():
     assert fast_statement.split() == (HERE / "fast_watch.sql").read_text(encoding="utf-8").split()
 
 
+@pytest.mark.parametrize(("threads", "finishes", "waited", "now", "ahead"), rows("lookahead", 5))
+def test_lookahead(threads, finishes, waited, now, ahead):
+    lookahead = leasehold._link.lookahead.Lookahead(int(threads))
+    for series in words(finishes):
+        first, last, step = map(int, series.replace("..", "/").split("/"))
+        for time in range(first, last + 1, step):
+            lookahead.note_finish(time / 1000)
+    assert lookahead.size(int(waited.replace("-", "0")) / 1000, int(now) / 1000) == int(ahead)
+
+
 @pytest.mark.parametrize(("sort", "age", "first", "compared", "expected"), rows("paces", 5))
 def test_pace(sort, age, first, compared, expected):
     seconds = [int(cell) / 1000 for cell in (age, first, compared)]

@@ -121,7 +121,10 @@ class Python:
         return found and json.loads(json.dumps(dataclasses.asdict(found), default=int))
 
     def work(self, kind, lookup, once=False):
-        """`lookup` is yes, no, or the payees' own choice. `once`: a second attempt at an item does nothing."""
+        """`lookup` is yes, no, or the payees' own choice. `once`: a second attempt at an item does nothing.
+
+        With `direct` for `lookup`, the worker's handler is the Sender itself.
+        """
 
         def record(connection, transfer, receipt):
             execute(
@@ -157,6 +160,8 @@ class Python:
 
         if self.kit:
             self.kit.work(kind, handle)
+        elif lookup == "direct":
+            self.workers.append(self.client.worker(kind, sender(None, None), concurrency=4))
         else:
             self.workers.append(self.client.worker(kind, handle, concurrency=4))
 

@@ -175,6 +175,10 @@ public final class PayerProbe {
                 throw new ArithmeticException();
             }
         }).hold(PayerProbe::hold);
+        if (lookup.equals("direct")) {
+            workers.add(client.worker(kind).concurrency(4).start(blind));
+            return;
+        }
         Sender keyed = blind.keysLast(Duration.ofDays(1));
         Sender asking = blind.find(transfer -> callBank(transfer, "GET"));
         workers.add(client.worker(kind).concurrency(4).start(item -> {

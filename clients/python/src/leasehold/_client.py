@@ -39,6 +39,7 @@ from ._money.release import Release
 from ._money.sealed_list import SealedList, read_list
 from ._results import Results
 from ._run import Run, Runs
+from ._sender import Sender
 from ._start import start as start_run
 from ._types import DatabaseSource, OutputColumn
 from ._wire import Json, check_name, check_payload, fields, millis, reason_of, split
@@ -450,6 +451,7 @@ class Client:
     ) -> Worker:
         """Starts calling `handler` on `concurrency` threads, and claims `prefetch` more items in advance.
 
+        Without `prefetch`, a Sender's worker claims in advance only the transfers that it can begin at once.
         A lease is renewed until the handler returns or `timeout` seconds pass without a `check`.
         A coroutine function runs on the caller's event loop, or without one on a loop of the client's.
         """
@@ -567,11 +569,12 @@ class Client:
 
     def _start_worker(self, kind: str, handler: Any, bundles: bool, options: WorkerOptions) -> Worker:
         deleter = handler if isinstance(handler, Deleter) else None
+        looks_ahead = isinstance(handler, Sender) and "prefetch" not in options
         handler, loop = adapt(handler, bundles)
         self._check_process()
         with self._lock:
             self._check_usable()
-            worker = Worker(self._new_link, kind, handler, loop, **options)
+            worker = Worker(self._new_link, kind, handler, loop, looks_ahead, **options)
             self._workers.add(worker)
         if deleter and _backend.current.outboxes is None:  # for `leasectl doctor`, and so not in a test kit
             finding = say.NO_QUARANTINE(kind) if deleter._quarantine is None else None

@@ -21,6 +21,7 @@ from ._item import Item
 from ._link.demand import Demand
 from ._link.kafka import log
 from ._link.link import RETRY_S, TICK_S, Command, Link, clock
+from ._link.lookahead import WAIT_MAX_S, Lookahead
 from ._wire import Json, split
 
 if TYPE_CHECKING:
@@ -51,6 +52,7 @@ class Worker:
         kind: str,
         handler: Callable[[Item], Json | None],
         loop: asyncio.AbstractEventLoop | None,
+        looks_ahead: bool = False,
         *,
         concurrency: int = 4,
         prefetch: int = 0,
@@ -67,6 +69,8 @@ class Worker:
         self._kind, self._handler, self._loop, self._on_settled = kind, handler, loop, on_settled
         self._concurrency, self._credit = concurrency, concurrency + prefetch
         self._demand = Demand(link, kind, ttl)
+        self._lookahead = Lookahead(concurrency) if looks_ahead else None
+        self._begin_by: dict[Item, float] = {}  # only with a lookahead
         self._renewals = Renewals(link, self._give_back)
         self._in_hand: set[Item] = set()
         # Handler threads share these three without the lock. The thread that pops an unstarted item owns it.
@@ -208,6 +212,8 @@ class Worker:
             self._give_back(item)
         else:
             self._renewals.add(item._attempt, item)
+            if self._lookahead:
+                self._begin_by[item] = clock() + WAIT_MAX_S
             self._ready.put(item)
 
     def _give_back(self, item: Item) -> None:
@@ -232,8 +238,13 @@ class Worker:
                     self._link.wake.set()
 
     def _tick(self, now: float) -> None:
+        for item, deadline in self._begin_by.items():
+            if now > deadline:
+                self._give_back(item)
         done = self._take_done(now)
         for item in done:
+            if self._lookahead and item._is("finish"):
+                self._lookahead.note_finish(now)
             if not item.held:
                 self._renewals.lose(item._attempt)
                 if item._is("fail"):  # it would use the attempt that an expiry in an outage refunds
@@ -242,7 +253,15 @@ class Worker:
         self._report(done)
         self._replace_hung_threads()
         if not self._is_draining:
-            self._demand.keep_open(self._credit - self._busy, now)
+            self._demand.keep_open(self._room(now), now)
+
+    def _room(self, now: float) -> int:
+        """A worker that looks ahead also replaces an item without waiting for the answer to its ending."""
+        room = self._credit - self._busy
+        if self._lookahead and (ahead := self._lookahead.size(self._demand.waited_at, now)):
+            reported = sum(item._attempt.phase is Phase.REPORTING for item in self._in_hand)
+            room += ahead + min(reported, ahead)
+        return room
 
     def _take_done(self, now: float) -> list[Item]:
         """While the threads have work, endings gather, because the brokers' cost is mostly for each message."""
@@ -293,6 +312,7 @@ class Worker:
         if item in self._in_hand:
             self._in_hand.remove(item)
             self._hung.discard(item)
+            self._begin_by.pop(item, None)
             self._renewals.remove(item._attempt)
             self._outcomes[outcome] += 1
             self._active_at = clock()

@@ -21,6 +21,8 @@ class Demand:
         self._closed_at = math.inf
         self._is_closing = False
         self._granted_when_empty: int | None = None
+        self.waited_at = -math.inf
+        """When the coordinator last had no item for a claim."""
 
     @property
     def error(self) -> LeaseError | None:
@@ -65,6 +67,8 @@ class Demand:
         assert claim.result
         if self._is_closing:
             self._closed_at = clock() + GRACE_S
+        elif claim.outcome == "waiting":
+            self.waited_at = clock()
         elif claim.outcome == "malformed":
             claim.error = refusal(claim.result)
             log.error("claims are refused: %s", claim.error)

@@ -19,6 +19,7 @@ import leasehold.internal.attempt.Renewals;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Demand;
 import leasehold.internal.link.Link;
+import leasehold.internal.link.Lookahead;
 import leasehold.internal.link.Wire;
 import leasehold.internal.text.Say;
 
@@ -36,6 +37,9 @@ public final class Worker implements AutoCloseable {
     private final int concurrency;
     private final int credit;
     private final Demand demand;
+    /** Null unless it is a Sender's worker without a prefetch. */
+    private final Lookahead lookahead;
+    private final Map<Item, Long> beginBy = new HashMap<>();
     private final Renewals renewals;
     private final ThreadPoolExecutor threads;
     private final Set<Item> inHand = new HashSet<>();
@@ -47,7 +51,7 @@ public final class Worker implements AutoCloseable {
     private long reportedAt = Link.now();
     private boolean isDraining;
 
-    Worker(WorkerBuilder options, Handler<Item, ?> handler) {
+    Worker(WorkerBuilder options, boolean looksAhead, Handler<Item, ?> handler) {
         this.handler = handler;
         client = options.client;
         kind = options.kind;
@@ -57,6 +61,7 @@ public final class Worker implements AutoCloseable {
         credit = options.concurrency + options.prefetch;
         link = client.newLink();
         demand = new Demand(link, kind, terms.ttlMs());
+        lookahead = looksAhead ? new Lookahead(concurrency) : null;
         renewals = new Renewals(link, client.observer);
         threads = new ThreadPoolExecutor(concurrency, concurrency, 0, TimeUnit.SECONDS,
                 new LinkedBlockingQueue<>(), work -> Link.daemon("leasehold-" + options.kind, work));
@@ -165,6 +170,9 @@ public final class Worker implements AutoCloseable {
             giveBack(item);
         } else {
             renewals.add(item.attempt, item, () -> giveBack(item));
+            if (lookahead != null) {
+                beginBy.put(item, Link.now() + Lookahead.WAIT_MAX_MS);
+            }
             threads.execute(() -> work(item));
         }
     }
@@ -191,6 +199,11 @@ public final class Worker implements AutoCloseable {
     }
 
     private void tick(long now) {
+        beginBy.forEach((item, deadline) -> {
+            if (now > deadline) {
+                giveBack(item);
+            }
+        });
         List<Item> items = new ArrayList<>();
         // While the threads have work, endings gather, because each message costs the brokers as much as many endings.
         if (isDraining || threads.getQueue().isEmpty() || done.size() >= (credit - concurrency) / 3
@@ -199,6 +212,9 @@ public final class Worker implements AutoCloseable {
             reportedAt = now;
         }
         for (Item item : items) {
+            if (lookahead != null && item.is("finish")) {
+                lookahead.noteFinish(now);
+            }
             if (!item.isHeld() && item.is("fail")) { // it would use the attempt that an expiry in an outage refunds
                 item.verdict = null;
             }
@@ -207,8 +223,19 @@ public final class Worker implements AutoCloseable {
         report(items, now);
         replaceHungThreads(now);
         if (!isDraining) {
-            demand.keepOpen(credit - busy(), now);
+            demand.keepOpen(room(now), now);
         }
+    }
+
+    /** A worker that looks ahead also replaces an item without waiting for the answer to its ending. */
+    private int room(long now) {
+        int room = credit - busy();
+        int ahead = lookahead == null ? 0 : lookahead.size(demand.waitedAt(), now);
+        if (ahead > 0) {
+            long reported = inHand.stream().filter(item -> item.attempt.hasReached(Attempt.Phase.REPORTING)).count();
+            room += ahead + (int) Math.min(reported, ahead);
+        }
+        return room;
     }
 
     private int busy() {
@@ -269,6 +296,7 @@ public final class Worker implements AutoCloseable {
     private void settle(Item item, String outcome) {
         if (inHand.remove(item)) {
             hung.remove(item);
+            beginBy.remove(item);
             renewals.remove(item.attempt);
             outcomes.merge(outcome, 1L, Long::sum);
             client.observer.itemSettled(kind, outcome);

@@ -14,6 +14,7 @@ public final class WorkerBuilder {
     int prefetch;
     Attempt.Terms terms = new Attempt.Terms(30000, 600000, lease -> { });
     BiConsumer<Item, String> onSettled = (item, outcome) -> { };
+    private boolean hasPrefetch;
 
     WorkerBuilder(Leasehold client, String kind) {
         this.client = client;
@@ -26,9 +27,13 @@ public final class WorkerBuilder {
         return this;
     }
 
-    /** How many more items to claim in advance. The default is 0. */
+    /**
+     * How many more items to claim in advance. The default is 0, but a {@link Sender}'s worker claims those transfers
+     * in advance that it can begin at once.
+     */
     public WorkerBuilder prefetch(int items) {
         prefetch = (int) Wire.checkRange("prefetch", items, 0, 10000);
+        hasPrefetch = true;
         return this;
     }
 
@@ -57,7 +62,7 @@ public final class WorkerBuilder {
     }
 
     public Worker start(Handler<Item, Exception> handler) {
-        return new Worker(this, item -> {
+        return new Worker(this, handler instanceof Sender && !hasPrefetch, item -> {
             if (item.isBundle()) {
                 new Batch(item).handle(batch -> batch.handleEach(handler));
             } else {
@@ -68,7 +73,7 @@ public final class WorkerBuilder {
 
     /** The handler gets all the items of a bundle at once. */
     public Worker startBatches(Handler<Batch, Exception> handler) {
-        var worker = new Worker(this, item -> new Batch(item).handle(handler));
+        var worker = new Worker(this, false, item -> new Batch(item).handle(handler));
         if (handler instanceof Deleter deleter) {
             worker.declare(deleter);
         }

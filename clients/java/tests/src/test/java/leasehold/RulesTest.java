@@ -52,6 +52,7 @@ import leasehold.internal.job.Span;
 import leasehold.internal.job.Table;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Epochs;
+import leasehold.internal.link.Lookahead;
 import leasehold.internal.link.Pass;
 import leasehold.internal.link.Wire;
 import leasehold.spring.SpringTransactions;
@@ -210,6 +211,21 @@ class RulesTest {
     void postgresqlGetsTheSharedStatement() {
         assertEquals(words(RuleTables.read("watch.sql")), words(Query.POSTGRESQL));
         assertEquals(words(RuleTables.read("fast_watch.sql")), words(FastDigest.STATEMENT));
+    }
+
+    @TestFactory
+    Stream<DynamicTest> lookahead() {
+        return each("lookahead", 5, row -> {
+            var lookahead = new Lookahead(Integer.parseInt(row.get(0)));
+            for (String series : words(row.get(1))) {
+                List<Long> numbers = map(List.of(series.split("[./]+")), Long::valueOf);
+                for (long time = numbers.get(0); time <= numbers.get(1); time += numbers.get(2)) {
+                    lookahead.noteFinish(time);
+                }
+            }
+            long waitedAt = Long.parseLong(row.get(2).replace("-", "0"));
+            assertEquals(Integer.parseInt(row.get(4)), lookahead.size(waitedAt, Long.parseLong(row.get(3))));
+        });
     }
 
     @TestFactory

@@ -20,7 +20,8 @@ public @interface ItemHandler {
 
     String concurrency() default "4";
 
-    String prefetch() default "0";
+    /** If it is empty, the default of {@link leasehold.WorkerBuilder#prefetch} applies. */
+    String prefetch() default "";
 
     String ttl() default "30s";
 

@@ -88,9 +88,12 @@ final class ItemHandlers implements SmartLifecycle {
         String kind = beans.resolveEmbeddedValue(options.kind());
         WorkerBuilder worker = client.worker(kind)
                 .concurrency(Integer.parseInt(beans.resolveEmbeddedValue(options.concurrency())))
-                .prefetch(Integer.parseInt(beans.resolveEmbeddedValue(options.prefetch())))
                 .ttl(DurationStyle.detectAndParse(beans.resolveEmbeddedValue(options.ttl())))
                 .timeout(DurationStyle.detectAndParse(beans.resolveEmbeddedValue(options.timeout())));
+        String prefetch = beans.resolveEmbeddedValue(options.prefetch());
+        if (!prefetch.isEmpty()) {
+            worker.prefetch(Integer.parseInt(prefetch));
+        }
         if (method.getParameterCount() == 0 && method.getReturnType() == Sender.class) {
             Sender sender = (Sender) ReflectionUtils.invokeMethod(method, bean);
             return worker.start(Objects.requireNonNull(sender, "the Sender of " + declared).followingJob());

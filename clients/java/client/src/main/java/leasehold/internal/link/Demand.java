@@ -23,6 +23,7 @@ public final class Demand {
     private long claimedAt;
     private long grantedWhenEmpty = -1;
     private long closedAt = Command.NEVER;
+    private long waitedAt = Long.MIN_VALUE;
     private boolean isClosing;
 
     public Demand(Link link, String kind, long ttlMs) {
@@ -37,6 +38,11 @@ public final class Demand {
 
     public boolean isClosed() {
         return asked == granted || Link.now() >= closedAt || error() != null;
+    }
+
+    /** When the coordinator last had no item for a claim. */
+    public long waitedAt() {
+        return waitedAt;
     }
 
     public void keepOpen(int room, long now) {
@@ -80,6 +86,8 @@ public final class Demand {
     private void answered(Command claim) {
         if (isClosing) {
             closedAt = Link.now() + GRACE_MS;
+        } else if (claim.is("waiting")) {
+            waitedAt = Link.now();
         } else if (claim.is("malformed")) {
             claim.error = RefusedException.of(claim.result);
             Link.LOG.error("claims are refused: {}", claim.error.getMessage());
