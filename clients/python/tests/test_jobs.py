@@ -165,3 +165,16 @@ def test_watch__may_list_functions_of_the_period(payroll):
     assert set(asked) == {JUNE}
     with pytest.raises(TypeError, match="must say what it depends on"):
         payroll.settle(reads=None)
+
+
+def test_text_column_without_the_dash__finishes_with_the_entry_that_the_error_names(payroll):
+    def pay(chunk):
+        chunk.period = "202606"
+        return payroll.pay(chunk)
+
+    with pytest.raises(leasehold.BasisChanged) as refusal:
+        payroll.settle(pay)
+    condition = "= REPLACE(:period, '-', '')"
+    assert f"TABLE WHERE COLUMN {condition}" in str(refusal.value)
+    assert payroll.settle(pay, output=f"payout WHERE period {condition}") == "FINISHED"
+    assert payroll.paid("202606") == [1, 2, 3]

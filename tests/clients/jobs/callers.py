@@ -16,6 +16,7 @@ ERRORS = {
     "CheckFailed": "check-failed",
     "LeaseLost": "lease-lost",
     "LeaseError": "refused",
+    "ValueError": "refused",
     "Lease": "refused",
     "ZeroDivisionError": "own",
     "Arithmetic": "own",
@@ -72,7 +73,7 @@ class Python:
         more = {"reads": [], "watch": "SELECT total FROM sales", "database": self.shop.connect} | more
         try:
             return outcome_of(self.client.settle(job, period, pay, **more).name)
-        except (leasehold.LeaseError, ZeroDivisionError) as error:
+        except (leasehold.LeaseError, ValueError, ZeroDivisionError) as error:
             print(repr(error))
             return outcome_of(type(error).__name__)
 

@@ -15,6 +15,7 @@ from .calendar import Period
 from .decision import Action
 from .findings import Findings
 from .job import Job
+from .output import Output
 from .record import PERIOD, PeriodState, Record, Row
 from .settlement import Blocked, Closed, Foreign, Settlement, Waiting
 from .stopping import Stop, Stopped
@@ -92,6 +93,8 @@ class Call:
         period = (rows or {}).get(PERIOD, Row())
         if outcome := _OF_RECORD.get(period.state):
             return self._logged(outcome)
+        if not rows:
+            self._check_format()
         try:
             return self._ask(rows or {}) or self._attempt(is_table_new or rows is None, period.basis)
         except Waiting as waiting:
@@ -108,6 +111,12 @@ class Call:
         except Stopped:
             log.warning("%s has stopped, because its process or client is ending", self._label)
             return Outcome.STOPPED
+
+    def _check_format(self) -> None:
+        """Comes before the period has a record or a lease, because afterwards it cannot get another name."""
+        if reason := Output(self._job.output, self._period).find_wrong_format(self._transactions):
+            self._warn(reason, "blocked")
+            raise ValueError(reason)
 
     def _ask(self, rows: dict[str, Row]) -> Outcome | None:
         """Finds out without a lease, and so without freezing a row, whether the period must wait or is cancelled."""

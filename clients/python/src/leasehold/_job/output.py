@@ -9,8 +9,11 @@ from .. import _say as say
 from .._db import sql
 from .calendar import Period
 from .entries import Condition, Name, Value, label_of, parse, parse_kept, values_of
+from .transactions import Transactions
 
 _CONVERSIONS = (1292, 1366, 1525)  # MySQL's warnings that it has compared something else than the period's name
+_NOT_A_NUMBER = "22P02"  # PostgreSQL's error instead
+_DASHED = re.compile(r"\d{4}(-\d\d){1,2}")
 
 Counts = dict[str, int]
 
@@ -38,6 +41,22 @@ class Output:
             if problem is not None:
                 raise ValueError(f"cannot use the output {label_of(entry)} for the period {self._period}: {problem}")
         return counts
+
+    def find_wrong_format(self, transactions: Transactions) -> str | None:
+        """Describes a column that cannot hold a name such as 2026-11. Any other fault is left to `check`."""
+        name = self._period.name
+        for entry, (table, column, rows) in self.entries.items():
+            if not (column and _DASHED.fullmatch(name)):
+                continue
+            try:
+                with transactions.begin() as (_, driver, _):
+                    self._execute(driver, ["SELECT 1 FROM ", table, " WHERE ", *rows, "\nLIMIT 0"])
+                    is_wrong = sql.dialect(driver) == sql.MYSQL and bool(self._find_conversion(driver, entry))
+            except Exception as error:
+                is_wrong = sql.sqlstate(error) == _NOT_A_NUMBER
+            if is_wrong:
+                return say.PERIOD_FORMAT(label_of(entry), name, name.replace("-", ""))
+        return None
 
     def find_kept(self, driver: Any, locks: bool) -> str | None:
         """Describes rows that must not be discarded. With `locks`, none of the others becomes one until the commit."""

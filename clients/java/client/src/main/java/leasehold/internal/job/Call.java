@@ -119,6 +119,9 @@ public record Call(History history, Declared declared, Reporter reporter, Stoppi
         if (record.is(State.Whole.CLOSED) || stopping.isRequested()) {
             return JobOutcome.STOPPED;
         }
+        if (record.period == null) {
+            checkFormat();
+        }
         var findings = new Findings(record, declared);
         if (!Decision.atBeginning(findings.facts).is(Action.FINISH)) {
             findings.note(Fact.UNREADY, Readiness.find(history, declared).obstacle());
@@ -152,6 +155,15 @@ public record Call(History history, Declared declared, Reporter reporter, Stoppi
         } catch (InterruptedException interrupt) {
             Thread.currentThread().interrupt();
             return JobOutcome.STOPPED;
+        }
+    }
+
+    /** Comes before the period has a record or a lease, because afterwards it cannot get another name. */
+    private void checkFormat() {
+        String reason = declared.output().findWrongFormat(history);
+        if (reason != null) {
+            reporter.tryToReport(declared.period().name(), Reporter.Code.BLOCKED, reason);
+            throw new LeaseException(reason);
         }
     }
 

@@ -4,9 +4,12 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.sql.SQLWarning;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
+import leasehold.LeaseException;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.jdbc.UntypedText;
@@ -24,6 +27,9 @@ public record Output(List<String> entries, List<String> kept, Span period) {
             "SELECT '', coalesce(sum(n_tup_ins + n_tup_upd + n_tup_del), 0) FROM pg_stat_xact_user_tables",
             Dialect.MYSQL,
             "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')");
+    private static final String MYSQL_TYPE_PROBE = "SELECT COALESCE((SELECT %3$s FROM %1$s WHERE false), 0) = ?";
+    private static final Pattern DASHED = Pattern.compile("\\d{4}(-\\d\\d){1,2}");
+    private static final String NOT_A_NUMBER = "22P02"; // PostgreSQL's error where MySQL warns
 
     boolean isDeclared() {
         return !entries.isEmpty();
@@ -47,8 +53,32 @@ public record Output(List<String> entries, List<String> kept, Span period) {
     void checkTypes(Connection connection) throws SQLException {
         for (int at = 0; at < entries.size() && Dialect.of(connection) == Dialect.MYSQL; at++) {
             if (parse(at, Dialect.MYSQL).column() != null) {
-                execute(connection, "SELECT COALESCE((SELECT %3$s FROM %1$s WHERE false), 0) = ?", at);
+                execute(connection, MYSQL_TYPE_PROBE, at);
             }
+        }
+    }
+
+    /** Describes a column that cannot hold a name such as 2026-11, or null. Any other fault is left to the attempt. */
+    String findWrongFormat(History history) {
+        for (int at = 0; at < entries.size() && DASHED.matcher(period.name()).matches(); at++) {
+            if (parse(at, Dialect.OTHER).column() != null && refusesName(history, at)) {
+                String entry = '"' + entries.get(at) + '"';
+                return Say.PERIOD_FORMAT.of(entry, period.name(), period.name().replace("-", ""));
+            }
+        }
+        return null;
+    }
+
+    private boolean refusesName(History history, int at) {
+        try {
+            history.transact(null, open -> {
+                boolean isMysql = Dialect.of(open.connection()) == Dialect.MYSQL;
+                execute(open.connection(), isMysql ? MYSQL_TYPE_PROBE : "SELECT 1 FROM %s WHERE %s\nLIMIT 0", at);
+            });
+            return false;
+        } catch (LeaseException error) {
+            return error.getCause() instanceof SQLException refusal
+                    && (NOT_A_NUMBER.equals(refusal.getSQLState()) || refusal.getCause() instanceof SQLWarning);
         }
     }
 

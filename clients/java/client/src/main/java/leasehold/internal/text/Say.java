@@ -97,7 +97,8 @@ public interface Say {
     Message OTHER_DIGEST_FORM = new Message(null, "its stored digests have a form that this database server does not give");
     Message CHANGED_WITHOUT_TRIGGER = new Message(null, "its guarded rows have changed without a trigger, as by replication");
     Message ROWS_NOT_COMPARED = new Message(null, "{0} has not finished: its guarded rows could not be compared");
-    Message OUTPUT_UNSEEN = new Message(null, "its chunks have changed rows, but its output {0} has none of this period; the declared output may be wrong");
+    Message OUTPUT_UNSEEN = new Message(null, "its chunks have changed rows, but its output {0} has none of this period; the declared output may be wrong. For a text column that has 202611 for 2026-11, write: TABLE WHERE COLUMN = REPLACE(:period, '-', '')");
+    Message PERIOD_FORMAT = new Message(null, "cannot use the output {0} for the period {1}, because its column cannot hold that name. If the column has values such as {2}, write the calendar's first period, or the period's name, in that format");
     Message VERSION_CHANGED = new Message(null, "its version changed from {0} to {1}");
     Message EARLIER_UNFINISHED = new Message(null, "the job {0} has not finished this period");
     Message EARLIER_STARTED_OVER = new Message(null, "the job {0} has started this period over");
