@@ -521,7 +521,9 @@ def test_second_job__waits_for_the_first_and_never_starts_over(job):
     sender = Planned(job.place, job.client, job.shop, job.database, f"send-{job.name}")
     options = {"reads": [], "after": job.name, "output": "audit.job"}
     job.fail_at(20)
-    assert sender(send, **options) is Outcome.NOT_READY and "has not finished this period" in sender.problems()[JUNE]
+    assert sender(send, **options) is Outcome.NOT_READY and (list(job.problems()), sender.problems()) == ([JUNE], {})
+    cause = job.place.database.value("SELECT cause FROM lease.period_report WHERE job = %s", [sender.name])
+    assert "has not finished this period" in cause
     job()
     sender.fail_at(20, send, **options)
     job.operate("start-over", "--discard", ok=(1,))
