@@ -153,6 +153,14 @@ def test_calendar__bounds_only_the_first_call(job, monkeypatch):
     assert (job(period=since(5)), job.paid(), job.problems()) == (Outcome.FINISHED, ALL_AT_70, {})
 
 
+def test_chunk__identifies_its_server_once(job, stack, monkeypatch):  # noqa: F811
+    only(stack, "Django")
+    drivers, counts, describe = [], [], leasehold._db.sql.describe
+    monkeypatch.setattr(leasehold._db.sql, "describe", lambda driver: drivers.append(driver) or describe(driver))
+    job.hooks = dict.fromkeys((10, 30), lambda _: counts.append(len(drivers)))
+    assert (job(), counts[1] - counts[0]) == (Outcome.FINISHED, 2)
+
+
 def test_nothing_owed__costs_the_same_queries_after_ten_years(job, stack, monkeypatch):  # noqa: F811
     only(stack, "Django")
     today, queries, rows = datetime.datetime.now(datetime.UTC).date(), [], leasehold._db.sql.rows

@@ -127,6 +127,8 @@ class Attempt:
         if not self.basis.has_pin or sql.dialect(route.driver) != sql.POSTGRESQL:
             return False
         found = sql.describe(route.driver)
+        if (scope := chunk_scope.get()) and route.handle is scope.handle:
+            scope.description = found
         checks = checks_at(Moment.BEGIN, snapshot=not found.sees_commits, read_only=found.is_read_only)
         with self.refusing(), self.basis.checking(checks, Moment.BEGIN, route, found, Hold.HERE) as is_locked:
             return bool(is_locked)
@@ -176,7 +178,7 @@ class Attempt:
         self.check_write()
         found = sql.Description()
         if self.basis.has_checks or (self.announce and not has_written):
-            found = sql.describe(route.driver)
+            found = self._describe(route)
         wrote = found.may_have_written or (has_written and not found.is_read_only)
         read_only = found.is_read_only and not wrote
         if hold is not Hold.HERE:  # the statement may commit, and go on in another transaction
@@ -200,6 +202,15 @@ class Attempt:
                 _async.blocking(self._announce)
             self.check_write()
             yield
+
+    def _describe(self, route: Route) -> sql.Description:
+        """A job's transaction stays on one server, and writes the record. Only a watch needs its present schema."""
+        scope = chunk_scope.get()
+        if scope is None or scope.attempt is not self or route.handle is not scope.handle:
+            return sql.describe(route.driver)
+        if scope.description is None or (self.basis.has_watches and not scope.is_deferred):
+            return sql.describe(route.driver)
+        return scope.description._replace(may_have_written=True)
 
     def _announce(self) -> None:
         with self._announcing:

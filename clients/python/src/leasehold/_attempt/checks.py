@@ -69,6 +69,8 @@ class ChunkScope:
     """Whether commits leave the comparison to a later one. It stays true for other transactions than the job's."""
     completes_redoable_job: bool = False
     """Whether the transaction follows all chunks of a job that can start over."""
+    description: sql.Description | None = None
+    """That of the job's transaction, if its first query has needed one."""
     other_commits: int = 0
     updated_apart: set[str] = field(default_factory=set)
     """The tables that other transactions than the job's have updated."""
