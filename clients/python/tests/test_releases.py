@@ -132,6 +132,15 @@ def test_list_that_lacks_a_payee__is_not_released(payroll, monkeypatch):
     assert "whom its sealed list lacks" in payroll.release() and payroll.send() == ""
 
 
+def test_list__warns_of_uncompared_commits_but_the_release_goes_on(payroll):
+    """tests/clients/jobs/test_job_digests.py shows when a job records that code."""
+    payroll.seal("ann 1")
+    assert payroll.client.sealed_list("pay", JUNE).warnings == ()
+    payroll.edit_record("last_position = replace(last_position, 'no_check', 'uncompared_commits')")
+    (warning,) = payroll.client.sealed_list("pay", JUNE).warnings
+    assert warning.startswith("settlement/pay has no guard") and payroll.release() == "FINISHED"
+
+
 def forget_the_check(payroll):
     """Leaves the plan as release 0.6.0 stored it. compat/test_released_money.py has that release itself."""
     ((text,),) = payroll.query("SELECT last_position FROM leasehold_test_job WHERE part = ''")

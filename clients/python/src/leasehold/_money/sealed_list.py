@@ -44,6 +44,10 @@ class SealedList:
     """The negative amounts, which are never sent. Their payees owe you money."""
     preview: ReleasePreview | None = field(default=None, compare=False)
     """What is paid already, and what would still leave. None unless a release has begun the period."""
+    doubts: tuple[str, ...] = field(default=(), compare=False)
+    """Why the amounts may be wrong. Nothing is sent until an operator dismisses them, and they stay here afterwards."""
+    warnings: tuple[str, ...] = field(default=(), compare=False)
+    """What else the approver should know, such as that chunks were not compared. They stop no release."""
 
     @property
     def payees(self) -> int:
@@ -111,7 +115,9 @@ def read_list(database: Source, job: str, period: str) -> SealedList | None:
         currency = names.currency_of(key, plan)
         payments.append(Payment(f"{run}/{key}", names.payee_of(key, currency), amount, currency))
     negatives = tuple(one for one in payments if one.amount < 0)
-    return SealedList(period, plan["seal"], tuple(one for one in payments if one.amount > 0), negatives, preview)
+    positives = tuple(one for one in payments if one.amount > 0)
+    warnings = (say.UNCOMPARED_COMMITS(job),) if say.UNCOMPARED_COMMITS.code in plan.get("lacks", ()) else ()
+    return SealedList(period, plan["seal"], positives, negatives, preview, tuple(plan.get("doubts", ())), warnings)
 
 
 def _as_text(cell: str) -> str:

@@ -21,9 +21,12 @@ import leasehold.internal.text.Say;
  * @param payments all that the period owes, paid or not. The totals, the payees and the file are those of these
  * @param negatives the negative amounts, which are never sent. Their payees owe you money
  * @param preview what is paid already, and what would still leave. Null unless a release has begun the period
+ * @param doubts why the amounts may be wrong. Nothing is sent until an operator dismisses them, and they stay here
+ *        afterwards
+ * @param warnings what else the approver should know, such as that chunks were not compared. They stop no release
  */
 public record SealedList(String period, String seal, List<Payment> payments, List<Payment> negatives,
-        @Nullable ReleasePreview preview) {
+        @Nullable ReleasePreview preview, List<String> doubts, List<String> warnings) {
     /** What a spreadsheet leaves alone: a short number, or a text that begins with a letter and is no date or truth. */
     private static final Pattern PLAIN = Pattern.compile("(?isU)|[1-9][0-9]{0,10}|(?!(true|false"
             + "|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\\W*\\d.*)$)\\p{L}.*");
@@ -31,12 +34,12 @@ public record SealedList(String period, String seal, List<Payment> payments, Lis
     /** The currency is null if the seal names none. */
     public record Payment(String reference, String payee, BigDecimal amount, @Nullable String currency) {}
 
-    /** The list of a period that no release has begun. */
+    /** The list of a period without doubts or warnings, which no release has begun. */
     public SealedList(String period, String seal, List<Payment> payments, List<Payment> negatives) {
-        this(period, seal, payments, negatives, null);
+        this(period, seal, payments, negatives, null, List.of(), List.of());
     }
 
-    /** Leaves out the preview, so that a list stays equal to the approved one while its transfers are sent. */
+    /** Compares only what is sealed, so that a list stays equal to the approved one while its transfers are sent. */
     @Override
     public boolean equals(@Nullable Object other) {
         return other instanceof SealedList list && Objects.equals(period, list.period)

@@ -165,4 +165,15 @@ class ReleasesTest {
         assertEquals(List.of("dead", "dead", "finished"), Stream.of("more", "gone", "same")
                 .map(payee -> payroll.kit.state("transfers", Payroll.RUN + "/" + payee)).toList());
     }
+
+    /** tests/clients/jobs/test_job_digests.py shows when a job records that code. */
+    @Test
+    void theListWarnsOfUncomparedCommitsButTheReleaseGoesOn() {
+        payroll.seal("ann 1", "amount");
+        assertEquals(List.of(), payroll.job().sealedList().orElseThrow().warnings());
+        payroll.editRecord("last_position = replace(last_position, 'no_check', 'uncompared_commits')");
+        String warning = payroll.job().sealedList().orElseThrow().warnings().get(0);
+        assertTrue(warning.startsWith("settlement/pay has no guard"), warning);
+        assertEquals("FINISHED", payroll.release());
+    }
 }

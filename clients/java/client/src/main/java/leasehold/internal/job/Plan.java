@@ -108,6 +108,11 @@ public record Plan(ObjectNode json) {
         return json.path("seal").textValue();
     }
 
+    /** Whether a job without a guard has committed chunks without comparing its watched queries. */
+    public boolean hasUncomparedCommits() {
+        return texts("lacks").contains(Say.UNCOMPARED_COMMITS.code());
+    }
+
     public boolean hasCurrency() {
         return json.path("sealing").has("currency");
     }

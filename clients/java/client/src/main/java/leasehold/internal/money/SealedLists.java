@@ -53,7 +53,10 @@ public final class SealedLists {
                     return new SealedList.Payment(run + "/" + row.get(0), Names.payeeOf(row.get(0), currency),
                             new BigDecimal(row.get(1)), currency);
                 }).toList();
+        List<String> warnings = plan.hasUncomparedCommits() ? List.of(Say.UNCOMPARED_COMMITS.of(ofJob.run()))
+                : List.of();
         return new SealedList(period, plan.seal(), all.stream().filter(one -> one.amount().signum() > 0).toList(),
-                all.stream().filter(one -> one.amount().signum() < 0).toList(), preview.get());
+                all.stream().filter(one -> one.amount().signum() < 0).toList(), preview.get(),
+                plan.toResult(period).doubts(), warnings);
     }
 }
