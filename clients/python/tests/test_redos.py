@@ -70,6 +70,16 @@ def test_carried_amount(payroll, row):
     assert payroll.send() == "ann=120"
 
 
+def test_payment_whose_amount_a_restore_has_lost__counts_as_released(payroll):
+    payroll.seal("lost 70")
+    payroll.release()
+    payroll.send(send_by_name)
+    payroll.query("UPDATE leasehold_test_transfer SET amount = '0'")
+    payroll.start_over()
+    payroll.seal("cy 70")
+    release_despite(payroll, "redo_overpays")
+
+
 def test_payment_that_is_recorded_after_the_redo__holds_its_release(payroll):
     payroll.seal("refused 70")
     payroll.release()

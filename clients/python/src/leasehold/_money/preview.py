@@ -62,7 +62,7 @@ class Standing(NamedTuple):
     @property
     def is_stopped(self) -> bool:
         """A negative amount is recorded as refused, but the bank has never seen it."""
-        return self.state is State.RETURNED or (self.state is State.REFUSED and self.recorded > 0)
+        return self.state is State.RETURNED or (self.state is State.REFUSED and self.recorded >= 0)
 
 
 def preview_of(standings: Iterable[Standing]) -> ReleasePreview:

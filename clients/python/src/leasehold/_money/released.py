@@ -12,7 +12,7 @@ from .._link.kafka import log
 from .._wire import Json, parse_object
 from . import names
 from .preview import ZERO, Payment, Standing
-from .states import State
+from .states import PERHAPS_PAID, State
 from .tables import name_of
 
 
@@ -57,6 +57,8 @@ class ReleasedPeriod:
                 currency = next((code for code in earlier_currencies if code and key.endswith(f"/{code}")), None)
             payment = Payment(f"{self._run}/{key}", names.payee_of(key, currency), sealed.get(key, ZERO), currency)
             state, recorded = records.get(key, (State.UNSENT, ZERO))
+            if state in PERHAPS_PAID and not recorded:  # A restore has lost the amount.
+                recorded = released.get(key) or payment.amount
             standings.append(Standing(payment, released.get(key, ZERO), state, recorded))
         return standings
 

@@ -85,6 +85,19 @@ class RedosTest {
         }
     }
 
+    @Test
+    void aPaymentWhoseAmountARestoreHasLostCountsAsReleased() {
+        try (var payroll = new Payroll()) {
+            payroll.seal("lost 70", "amount");
+            payroll.release();
+            payroll.send(byName());
+            payroll.query("UPDATE leasehold_transfer SET amount = '0'");
+            payroll.startOver();
+            payroll.seal("cy 70", "amount");
+            releaseDespite(payroll, "redo_overpays");
+        }
+    }
+
     private static Sender byName() {
         return new Sender(transfer -> switch (transfer.payee()) {
             case "refused" -> throw new TransferRefusedException("closed");

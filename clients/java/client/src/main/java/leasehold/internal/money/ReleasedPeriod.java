@@ -65,8 +65,12 @@ record ReleasedPeriod(Connection connection, Table jobs, ReleasedTables tables, 
             var payment = new Payment(run + "/" + key, Names.payeeOf(key, currency),
                     sealed.getOrDefault(key, BigDecimal.ZERO), currency);
             Recorded recorded = records.getOrDefault(key, NO_RECORD);
-            standings.add(new Standing(payment, released.getOrDefault(key, BigDecimal.ZERO), recorded.state(),
-                    recorded.amount()));
+            BigDecimal before = released.getOrDefault(key, BigDecimal.ZERO);
+            BigDecimal amount = recorded.amount();
+            if (recorded.state().bank == TransferState.Bank.MAYBE && amount.signum() == 0) {
+                amount = before.signum() != 0 ? before : payment.amount(); // A restore has lost the amount.
+            }
+            standings.add(new Standing(payment, before, recorded.state(), amount));
         }
         return standings;
     }

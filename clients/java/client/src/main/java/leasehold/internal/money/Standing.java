@@ -56,7 +56,7 @@ record Standing(Payment sealed, BigDecimal released, TransferState state, BigDec
 
     /** A negative amount is recorded as refused, but the bank has never seen it. */
     private boolean isStopped() {
-        return state == TransferState.RETURNED || state == TransferState.REFUSED && recorded.signum() > 0;
+        return state == TransferState.RETURNED || state == TransferState.REFUSED && recorded.signum() >= 0;
     }
 
     private void add(List<Payment> payments, BigDecimal amount) {
