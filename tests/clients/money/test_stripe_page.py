@@ -89,9 +89,9 @@ def test_error_that_is_replayed__ends_with_a_person(shop):
 def test_own_balance_that_runs_out__lets_the_transfers_wait(shop):
     shop.stripe.faults["transfers"] = ["drained"]
     release(shop, "ann 12.34 currency=USD; bo 1 currency=USD")
-    assert work(shop, 3) == "refused unsent"
+    assert work(shop, 3) == "unsent unsent"
     shop.stripe.balances[None, "usd"] = 10**6
-    assert (work(shop), retry(shop), shop.stripe.holdings()) == ("refused sent", "sent sent", {"banks usd": 1334})
+    assert (work(shop), shop.stripe.holdings()) == ("sent sent", {"banks usd": 1334})
 
 
 def test_closed_account__is_paid_after_a_retry_from_the_money_that_has_moved(shop):

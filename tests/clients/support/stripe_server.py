@@ -53,8 +53,10 @@ class Stripe(loopback.Server):
             own = [{"amount": amount, "currency": key[1]} for key, amount in self.balances.items() if key[0] == account]
             available, pending = ([], own) if account in self.pending else (own, [])
             return 200, {"object": "balance", "available": available, "pending": pending}
+        since = int(fields.pop("created[gte]", 0))
         wanted = {name: fields[name] for name in fields.keys() - {"limit"}} | {"account": headers["Stripe-Account"]}
         found = [one for one in self.objects[path] if wanted.items() <= one.items() and not self.lags]
+        found = [one for one in found if one["created"] >= since]
         return 200, {"object": "list", "data": found[::-1], "has_more": False, "url": f"/v1/{path}"}
 
     def post(self, path, fields, headers):
@@ -84,6 +86,7 @@ class Stripe(loopback.Server):
         own = {"id": f"{path[:2]}_{len(self.objects[path])}", "object": path[:-1], "account": account, "amount": amount}
         reference = {"reference": fields["metadata[reference]"]} if "metadata[reference]" in fields else {}
         own |= {"amount_reversed": 0, "status": "pending", "failure_code": None, "metadata": reference}
+        own["created"] = int(time.time())
         self.objects[path].append(fields | own)
         return 200, fields | own
 
