@@ -2,6 +2,7 @@
 
 import inspect
 import json
+import re
 from importlib import import_module
 from importlib.util import find_spec
 from types import ModuleType
@@ -15,7 +16,7 @@ def parameters(member: object) -> list[tuple[str, str, str | None]]:
     if not inspect.isfunction(member):
         return []
     return [
-        (name, one.kind.name, None if one.default is one.empty else repr(one.default))
+        (name, one.kind.name, None if one.default is one.empty else re.sub(" at 0x[0-9a-f]+", "", repr(one.default)))
         for name, one in inspect.signature(member).parameters.items()
     ]
 

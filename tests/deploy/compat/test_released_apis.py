@@ -45,8 +45,10 @@ def test_python_client_keeps_its_names_and_parameters(released):
     old, new = python_api(release.source(released)), python_api(release.ROOT)
     assert "Client.run" in old
     assert old.keys() - new.keys() == set()
-    # With a period, as each released call has, None means that kind. test_releases.py leaves it out.
-    new["Client.release"] = [[*one[:2], "'settlement'"] if one[0] == "kind" else one for one in new["Client.release"]]
+    # With a period, as each call before 0.7.0 has, None means that kind. test_releases.py leaves it out.
+    for parameter in old.get("Client.release", ()):
+        if parameter == ["kind", "KEYWORD_ONLY", "'settlement'"]:
+            parameter[2] = "None"
     assert {name: new[name] for name in old if not accepts_the_same_calls(old[name], new[name])} == {}
 
 
