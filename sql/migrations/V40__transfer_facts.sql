@@ -28,6 +28,12 @@ COMMENT ON COLUMN lease.transfer_payment.retried_after IS 'the last fence before
 COMMENT ON COLUMN lease.transfer_payment.resolved_at IS 'when an operator last gave a verdict';
 COMMENT ON COLUMN lease.transfer_payment.upheld_payments IS 'those whose notice of a return an operator has found to be wrong';
 
+-- A dismissal now stops a held or withheld transfer. Only the journal has the earlier ones.
+UPDATE lease.lease l SET health.code = 'dropped'
+ WHERE l.state = 'dead' AND (l.health).code IN ('held', 'withheld')
+   AND (SELECT j.event FROM lease.journal j WHERE j.subject = l.lease AND j.kind = l.kind AND j.event IN ('retried', 'dismissed')
+         ORDER BY j.number DESC LIMIT 1) = 'dismissed';
+
 UPDATE lease.setting SET schema_version = 40;
 
 RESET ROLE;

@@ -65,6 +65,18 @@ def test_payment__is_undone_by_no_cancel_and_by_no_sender_on_a_restored_database
         assert restored(lane) == ("begun", "60", 2)
 
 
+@pytest.mark.parametrize(
+    ("outcome", "since", "expected"),
+    [("finished", str(moment(0)), ("begun", "requested")), ("cancelled", None, ("unsent", "not_begun"))],
+)
+def test_restore_of_the_coordinator__takes_lost_grants_and_cancels_from_the_topics(lane, outcome, since, expected):
+    forward(lane)
+    lost = {"number": 9, "kind": KIND, "lease": NAME, "min_fence": 1}
+    lost |= {"outcome": outcome, "state": outcome, "since": since}
+    lane.query("SELECT lease.add_lost_records(%s), lease.recover(%s)", (json.dumps([lost]), moment(0)))
+    assert (restored(lane)[0], forward(lane)) == expected
+
+
 @pytest.mark.parametrize("value", [None, [], {}, "", "x", -1, 1e99, 2**70, "٣", True])
 def test_report_that_is_not_well_formed__fails_no_batch(lane, value):
     forward(lane)

@@ -136,6 +136,7 @@ BEGIN
   END LOOP;
   PERFORM lease.note_replays();
   PERFORM lease.note_evidence();
+  PERFORM lease.recover_transfers();
 
   DELETE FROM lease.pending_rerun p USING lease.lost_endings e JOIN lease.lease l USING (lease, kind)
    WHERE p.lease = e.lease AND p.kind = e.kind AND e.generation > coalesce(l.generation, 1);   -- it has run

@@ -34,6 +34,7 @@ class Deployment(contextlib.ExitStack):
     def __init__(self, servers, folder, app, client, bank):
         super().__init__()
         self.servers, self.folder, self.app, self.client, self.bank = servers, folder, app, client, bank
+        self.was_restored = False
         self.is_released = False
         """Whether all programs are those of release 0.7.0."""
 
@@ -73,6 +74,7 @@ class Deployment(contextlib.ExitStack):
     def restore(self, dump):
         self.forwarder.kill()
         self.app.load(dump)
+        self.was_restored = True
         self.waits.skip_silence_of_forwarder()
         self.operate("outbox", "restored", "transfers").check(YES)
         self._start_forwarder()
@@ -83,6 +85,8 @@ class Deployment(contextlib.ExitStack):
         self._install()
         self.waits.skip_silence_of_installation()
         self.operate("adopt").check(YES)
+        if self.was_restored:
+            self.operate("outbox", "allow", "transfers", "--move").check(YES)
         self._start()
 
     def upgrade(self):

@@ -21,7 +21,7 @@ def in_parallel(act, things):
 class Operator:
     def __init__(self, deployment, accounts):
         self.deployment, self.accounts = deployment, accounts
-        self.listed, self.other_problems = {}, {}
+        self.listed, self.other_problems, self.withdrawn = {}, {}, set()
 
     def look(self):
         """Reads `stuck`. The problems of single transfers go into `listed`, by account."""
@@ -31,13 +31,14 @@ class Operator:
                 self.listed[problem["subject"].removeprefix(PREFIX)] = problem
             else:
                 self.other_problems[problem["problem"]] = problem
+        self.withdrawn = self._read_withdrawn()
 
     def read_states(self):
         """From the view behind `transfer ls`, which also has the transfers that an adoption has brought."""
         rows = self.deployment.place.database.query("SELECT kind || '/' || lease, state FROM lease.transfers")
         return {name.removeprefix(PREFIX): state for name, state in rows}
 
-    def read_withdrawn(self):
+    def _read_withdrawn(self):
         if "outbox_withdrawn" not in self.other_problems:
             return set()
         rows = self.follow(self.other_problems["outbox_withdrawn"], "--dry-run", "-o", "json").check(YES).json
@@ -85,8 +86,10 @@ class Operator:
             receipt = ["--receipt", payment.receipt]
             if "--amount" in self.follow(problem, "--sent", *receipt).err:
                 self.follow(problem, "--sent", *receipt, "--amount", payment.amount)
-        elif self.follow(problem, "--not-sent").code == YES:
+        elif (done := self.follow(problem, "--not-sent")).code == YES:
             account.stops &= COMMAND_STOPS
+        elif "--amount" in done.err:
+            self.follow(problem, "--sent", "--amount", account.by_hand[0])
 
     def record_return(self, account, payment):
         number = payment.reference.partition("/payment-")[2] or 1
@@ -97,7 +100,7 @@ class Operator:
 
     def follow_advice(self):
         """Takes one choice of each problem. Returns whether there was any."""
-        listed, withdrawn = list(self.listed), self.read_withdrawn()
+        listed, withdrawn = list(self.listed), self.withdrawn
         if "dead" in self.other_problems:
             dead = [key for key, state in self.read_states().items() if state == "failed"]
             in_parallel(self.retry, [self.accounts[key] for key in dead])

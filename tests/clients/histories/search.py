@@ -29,6 +29,8 @@ class Search:
         self.operator = Operator(deployment, self.accounts)
         self.payees = [Payee(*numbered) for numbered in enumerate(month.histories)]
         self.round_numbers = itertools.count()
+        self.left_dropped = set()
+        """A new installation has no item for a transfer that was dropped before, until a redo lists it."""
 
     def run(self):
         """Returns each history that breaks a rule, with the first rule that it breaks. The shortest comes first."""
@@ -190,11 +192,16 @@ class Search:
         """The stop of a held transfer reaches the application's database only when its hold would be asked again."""
         self.deployment.waits.skip_delays()
         self.deployment.waits.until_rest()
+        self.left_dropped |= {key for key, state in self.operator.read_states().items() if state == "dropped"}
         self.deployment.install_anew()
         for account in self.accounts.values():
             account.stops = {ADOPTED_STOP if stop in COMMAND_STOPS else stop for stop in account.stops}
 
     def upgrade(self):
+        """Release 0.7.0 has forgotten a cancel if a redo or a restore has enqueued the transfer again."""
+        for key, state in self.operator.read_states().items():
+            if state != "dropped":
+                self.accounts[key].stops -= {"a cancel", ADOPTED_STOP}
         self.deployment.upgrade()
         for payee in self.payees:
             payee.is_excused = any(account.broken_rules for account in payee.accounts.values())
@@ -206,7 +213,7 @@ class Search:
 
     def _check_books(self):
         books, self.states = self._read_books(), self.operator.read_states()
-        listed = self.operator.listed.keys() | self.operator.read_withdrawn()
+        listed = self.operator.listed.keys() | self.operator.withdrawn
         for key, account in self.accounts.items():
             is_listed = key in listed or self.states.get(key) in ("waiting", "failed") or account.is_dismissed
             lacks_notice = any(one.is_returned and not one.is_return_known for one in account.payments[-1:])
@@ -219,21 +226,16 @@ class Search:
         for account in self.accounts.values():
             account.is_held, account.faults = False, []
             self._repeat_notices(account)
-        asked = set()
         for _ in range(ADVICE_ROUNDS_MAX):
             self.work()
-            dropped = {key for key, state in self.states.items() if state == "dropped"}
-            unpaid = [self.accounts[key] for key in dropped - asked if not self._is_settled(self.accounts[key])]
-            if self.operator.follow_advice() or "waiting" in self.states.values():
-                continue
-            if not unpaid:
-                break
+            dropped = {key for key, state in self.states.items() if state == "dropped"} - self.operator.withdrawn
+            unpaid = [self.accounts[key] for key in dropped if not self._is_settled(self.accounts[key])]
             in_parallel(self.operator.retry, unpaid)
-            asked.update(account.key for account in unpaid)
+            if not (self.operator.follow_advice() or unpaid or "waiting" in self.states.values()):
+                break
         for key, account in self.accounts.items():
             state = self.states.get(key)
-            # A new installation has no item for a transfer that was dropped before, until a redo lists it.
-            is_left_stopped = state is None and ADOPTED_STOP in account.stops
+            is_left_stopped = state is None and key in self.left_dropped
             finding = f"{account.due} is due, {account.total} paid, {account.correction} booked, and it is {state}"
             has_ended = self._is_settled(account) and state in ("sent", "dropped", None)
             account.check(has_ended or is_left_stopped, "Advice ends", finding)
