@@ -126,17 +126,17 @@ COMMENT ON VIEW lease.resolved_transfers IS 'The transfers on which an operator 
 
 -- For `leasectl outbox restored`: what is remembered of those of the items, a JSON array, that are transfers. It shows amounts,
 -- so lease_reader may not call it. `state` is what the record must say: only the bank has the receipt of a payment, so that is
--- `begun`. An unknown amount is 0. An item of a bundle has the bundle's grant.
+-- `begun`. An unknown amount is 0. An item of a bundle has the bundle's grant. `is_spent`: no request may be repeated.
 DROP FUNCTION IF EXISTS lease.transfer_amounts(text, json);
 CREATE FUNCTION lease.transfer_amounts(p_kind text, p_keys json)
 RETURNS TABLE (lease text, amount text, is_paid_elsewhere boolean, state text, currency text, payment int, seal text,
-               key_number int, is_new boolean, is_paid boolean, is_listed boolean, upheld_payments int[], last_due text, last_seal text)
+               key_number int, is_new boolean, is_spent boolean, is_listed boolean, upheld_payments int[], last_due text, last_seal text)
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
   SELECT k.key, coalesce(t.amount, '0'), t.is_paid_elsewhere,
          CASE WHEN t.is_paid_elsewhere AND (t.amount IS NOT NULL AND t.state IN ('sent', 'confirmed') OR t.payment > 1) THEN 'confirmed'
               WHEN t.state IN ('sent', 'confirmed', 'undecided') THEN 'begun'
               WHEN t.state = 'new' THEN 'unsent' ELSE t.state END,
-         t.currency, t.payment, p.payload ->> 'seal', t.key_number, t.state = 'new', t.state IN ('sent', 'confirmed'),
+         t.currency, t.payment, p.payload ->> 'seal', t.key_number, t.state = 'new', t.state IN ('sent', 'confirmed', 'undecided'),
          l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NOT NULL, t.upheld_payments, p.payload ->> 'amount',
          (SELECT s.seal FROM lease.seals_of_transfer(k.key) s ORDER BY s.number DESC LIMIT 1)
     FROM json_array_elements_text(p_keys) k (key) CROSS JOIN lease.read_payload(p_kind, k.key) p

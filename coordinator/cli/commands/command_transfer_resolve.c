@@ -3,7 +3,6 @@
 #include "coordinator/cli/commands/word_send.h"
 #include "coordinator/cli/listing.h"
 #include "coordinator/cli/appdb/transfer_record.h"
-#include "coordinator/cli/outbox/outbox_db.h"
 #include "coordinator/report/embedded.h"
 #include "coordinator/report/transfer_states.h"
 
@@ -169,11 +168,13 @@ static enum cli_exit decide(struct cli *cli, struct verdict *verdict) {
     return retry(cli, verdict);
 }
 
-/* The row of a transfer that was cancelled before its first attempt is set aside, and would be listed as unpaid. */
+/* A transfer that is not listed has left the outbox, or is set aside there and would be listed as unpaid. */
 static enum cli_exit book(struct cli *cli, const struct verdict *verdict) {
     enum cli_exit code = retry(cli, verdict);
+    bool needs_row = item_is(verdict, "dropped") || item_is(verdict, "withheld");
     struct error error;
-    if (code == CLI_YES && !outbox_db_remove_aside(verdict->db, verdict->kind, verdict->reference, &error))
+    if (code == CLI_YES && needs_row &&
+        !transfer_record_enqueue(verdict->db, verdict->kind, verdict->reference, &verdict->record, &error))
         cli_note(cli, "it is not sent, but 'leasectl stuck' may still list its row as outbox_withdrawn: %s",
                  error.message);
     return code;
@@ -266,10 +267,14 @@ static enum cli_exit end_dispute(struct cli *cli, struct verdict *verdict) {
     long noticed = transfer_record_get_payment(&verdict->record) - 1;
     bool is_returned = is(verdict, "returned");
     struct error error;
-    if (!transfer_verdict_takes(verdict->type, "disputed") || (is_returned && verdict->payment != noticed))
+    if (!transfer_verdict_takes(verdict->type, "disputed") || (is_returned && verdict->payment != noticed)) {
+        /* After a cancel, the coordinator may list it without knowing of the dispute. */
+        if (read_item_state(cli, verdict, &error) && verdict->is_stopped)
+            (void)retry(cli, verdict);
         return cli_fail(
             cli, CLI_NO, "do not pay it yet: 'leasectl stuck --problem transfer_undecided' has the commands",
             "payment %ld of %s was sent, and the notice of its return has another id", noticed, verdict->reference);
+    }
     if ((!is_returned && !transfer_record_uphold(verdict->db, verdict->reference, noticed, &error)) ||
         !transfer_record_end_dispute(verdict->db, verdict->reference, is_returned, buf_text(&verdict->who), &error) ||
         !transfer_record_read(verdict->db, verdict->reference, &verdict->record, &error))

@@ -29,12 +29,6 @@ bool outbox_db_clear_refusal(struct app_db *db, const char *kind, struct error *
     return app_db_query(db, sql, (const char *const[]){kind}, 1, NULL, error);
 }
 
-bool outbox_db_remove_aside(struct app_db *db, const char *kind, const char *key, struct error *error) {
-    const char *sql =
-        embedded_query(app_db_dialect(db) == APP_MYSQL ? "outbox_remove_aside_mysql" : "outbox_remove_aside");
-    return app_db_query(db, sql, (const char *const[]){kind, key}, 2, NULL, error);
-}
-
 /* The payload is as in docs/reference/transfer-record.md. */
 static void note_transfer(void *context, const struct app_row *row) {
     enum { SEAL_DIGITS = 64 };

@@ -24,9 +24,6 @@ bool outbox_db_clear_refusal(struct app_db *db, const char *kind, struct error *
 bool outbox_db_select_waiting(struct app_db *db, const char *kind, const char *what, bool is_aside,
                               const struct app_reader *reader, struct error *error) MUST_USE;
 
-/* Removes the key's row, if it is set aside. */
-bool outbox_db_remove_aside(struct app_db *db, const char *kind, const char *key, struct error *error) MUST_USE;
-
 /* Whether the kind's rows are a release's transfers; false if it has none. Needs no coordinator. */
 bool outbox_db_has_transfers(struct app_db *db, const char *kind, bool *ret_has_transfers, struct error *error)
     MUST_USE;

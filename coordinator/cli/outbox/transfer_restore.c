@@ -19,7 +19,7 @@ enum {
     PAYMENT,
     KEY_NUMBER,
     IS_NEW,
-    IS_PAID,
+    IS_SPENT,
     IS_PAID_ELSEWHERE,
     IS_LISTED,
     UPHELD,
@@ -59,6 +59,16 @@ static bool would_send_old_amount(const struct transfer *transfer) {
 
 static const char *present_state(const struct transfer *transfer) {
     return would_send_old_amount(transfer) ? "refused" : transfer->copy[STATE];
+}
+
+/* Whether the transfer must not be sent by itself, even if the bank's lookup does not find it. A copy has no key number
+ * until a Sender has reported, so it cannot tell whether an operator has asked for what the dump has listed. */
+static bool needs_operator(const struct transfer *transfer) {
+    const struct transfer_record *record = &transfer->record;
+    bool was_listed = transfer_record_is(record, "refused") || transfer_record_is(record, "returned") ||
+                      transfer_record_is(record, "undecided") || transfer_record_is(record, "disputed");
+    return copy_is(transfer, IS_SPENT, "1") ||
+           (was_listed && copy_is(transfer, STATE, "begun") && copy_is(transfer, KEY_NUMBER, ""));
 }
 
 static const char *describe_loss(const struct transfer *transfer) {
@@ -103,8 +113,7 @@ static bool write_records(struct transfer_restore *restore, struct transfer *tra
             is_ok = error_set(error, ERROR_FATAL, "no_outbox",
                               "the dump has older tables: run 'leasectl apply' first [record_outdated]");
         restore->has_lost_redo |= has_lost_redo(one);
-        /* What is known to be paid is not sent again by itself, even if the bank's lookup has forgotten it. */
-        const char *sends = copy_is(one, IS_PAID, "1") ? TRANSFER_SENDS_MAX : "0";
+        const char *sends = needs_operator(one) ? TRANSFER_SENDS_MAX : "0";
         if (is_ok && update_record(one))
             is_ok = transfer_record_append_row(one->copy[NAME], &one->record, sends, &rows, error);
     }

@@ -73,7 +73,7 @@ BEGIN
     d.result.outcome := 'cancelled';
     d.result.holder := NULL;
     d.result.payload := lease.operator_of(c);
-  ELSIF v_bank = 'maybe' THEN
+  ELSIF v_bank = 'maybe' OR t.state = 'new' AND t.sendable_since IS NOT NULL THEN
     d.lease.state := 'dead';
     d.lease.health.code := 'undecided';
     d.result.state := 'dead';
@@ -117,6 +117,10 @@ BEGIN
       t := lease.after_attempt(t, c, d);
     WHEN (d.result).outcome = 'requested' THEN
       t.currency := coalesce(t.currency, (d.lease).payload ->> 'currency');
+      IF t.state = 'new' THEN   -- Before an adoption, another installation may have granted it.
+        SELECT to_timestamp(c.serial / 1000000) INTO t.sendable_since FROM lease.identity i
+         WHERE c.serial < extract(epoch FROM i.installed_at) * 1000000;
+      END IF;
     ELSE
       RETURN d;
   END CASE;

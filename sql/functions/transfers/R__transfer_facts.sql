@@ -109,15 +109,11 @@ END
 $$;
 
 -- Notes that the bank may get the transfer from now on. Returns the grant's payload, which tells the Sender what is remembered.
--- After an adoption, another installation may have granted a new transfer as early as its serial says.
 CREATE OR REPLACE FUNCTION lease.grant_transfer(l lease.lease) RETURNS text
 LANGUAGE plpgsql AS $$
 DECLARE
   t lease.transfer_payment := lease.read_transfer(l);
 BEGIN
-  IF t.state = 'new' THEN
-    SELECT to_timestamp(s.serial / 1000000) INTO t.sendable_since FROM lease.item_serial s WHERE s.lease = l.lease AND s.kind = l.kind;
-  END IF;
   IF t.state IN ('new', 'unsent', 'held', 'denied') OR t.state = 'refused' AND t.amount LIKE '-%'
      OR t.state IN ('refused', 'returned') AND t.retried_after IS NOT NULL THEN
     t.state := 'begun';
