@@ -1,15 +1,18 @@
 """Every row of redos.txt. tests/clients/money/test_seals_on_servers.py runs them on the servers."""
 
+import re
+
 import pytest
 from payroll import JUNE, KIND
 
 import leasehold
+from leasehold._db import sql
 from leasehold._message import split
 from rule_tables import rows
 
 JULY = "2026-07"
 AMOUNTS = {"minimum": "CASE WHEN SUM(amount) < 100 THEN 0 ELSE SUM(amount) END", "plain": "amount"}
-REDOS, CARRIED = rows("redos", 4), rows("redos", 5)
+REDOS, CARRIED, MARKS = rows("redos", 4), rows("redos", 5), rows("redos", 2)
 
 
 def send_by_name(transfer):
@@ -90,3 +93,16 @@ def test_payment_that_is_recorded_after_the_redo__holds_its_release(payroll):
     assert (payroll.release(), payroll.send()) == ("NOT_READY", "")
     payroll.kit.dismiss_doubts(KIND, f"pay/{JUNE}")
     assert (payroll.release(), payroll.send()) == ("FINISHED", "cy=70")
+
+
+@pytest.mark.parametrize("row", MARKS, ids=lambda row: row[0])
+def test_paid_marks(payroll, row):
+    statement, tables = row
+    for amount, expected in ((70, "-"), (80, tables), (90, tables)):
+        payroll.seal(f"ann {amount}", output=["payout.period", "statement.period"])
+        query = "SELECT last_position FROM leasehold_test_job WHERE part = '' AND run = %s"
+        ((plan,),) = payroll.query(query, payroll.stored(f"{KIND}/pay/{JUNE}"))
+        assert (re.findall("replaced the rows of (.*?) that", plan) or ["-"]) == [expected]
+        assert payroll.release() == "FINISHED"
+        assert payroll.send(record=lambda connection, *_: sql.change(connection, statement)) == "ann=70"
+        payroll.start_over()

@@ -130,6 +130,8 @@ class Python:
             execute(
                 connection, "INSERT INTO booked VALUES (%s, %s, %s)", transfer.reference, str(transfer.amount), receipt
             )
+            if transfer.payee.endswith(".marks"):
+                execute(connection, "UPDATE royalty SET status = 'paid' WHERE payee = %s", transfer.payee)
             if transfer.payee.endswith("broken"):
                 raise ZeroDivisionError
 

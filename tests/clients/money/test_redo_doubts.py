@@ -1,6 +1,8 @@
 # ctest: LABEL clients TIMEOUT 900 TAKES 40
 """An operator follows what `leasectl stuck` says about the redo of a released period."""
 
+import re
+
 from leasectl import YES
 
 WHO = ("--actor", "ann", "--reason", "a test")
@@ -29,6 +31,7 @@ def test_merged_seller__is_paid_again_only_after_a_dismissal(month):
     assert month.release() == "finished"
     month.await_counts(sent=1, differs=2)
     assert month.received() == {"1": [70], "7": [5000], "9": [5000]}
+    assert month.problems("late_change") == []
 
 
 def test_payment_by_hand_after_the_redo__holds_the_release(month):
@@ -45,3 +48,25 @@ def test_payment_by_hand_after_the_redo__holds_the_release(month):
     assert month.release() == "finished"
     month.await_counts(sent=1, differs=1)
     assert (month.received(), month.problems("blocked")) == ({"9": [5000]}, [])
+
+
+def test_paid_marks_that_a_redo_discards__are_listed_and_restored(month):
+    def marked():
+        return month.app.query("SELECT payee FROM royalty WHERE status = 'paid'")
+
+    month.earn({"ann.marks": 70})
+    assert (month.compute(), month.release()) == ("finished", "finished")
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=1)
+    month.redo({"ann.marks": 70, "bo": 5})
+    assert month.release() == "finished"
+    month.await_counts(sent=2)
+    (report,) = listed(month, "late_change", "paid_marks_lost")
+    assert marked() == []
+    advice = re.search(r"(?s)UPDATE payout.*?'sent'\)", month.ctl("explain", "paid_marks_lost").check(YES).out)[0]
+    for theirs, ours in {"payout": "royalty", "seller_id": "payee", "settlement/royalties/2026-06": month.run}.items():
+        advice = advice.replace(theirs, ours)
+    month.app.query(advice)
+    month.follow(report, "dismiss")
+    assert (sorted(marked()), month.problems("late_change")) == ([("ann.marks",), ("bo",)], [])
+    assert len(month.app.query("SELECT * FROM booked")) == 2

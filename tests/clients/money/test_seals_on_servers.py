@@ -44,7 +44,8 @@ def test_java(shop):
 @pytest.mark.slow
 def test_redos_in_python(shop):
     with stack_of(shop, "driver") as stack:
-        for check, table in ((redos.test_redo, redos.REDOS), (redos.test_carried_amount, redos.CARRIED)):
+        checks = (redos.test_redo, redos.test_carried_amount, redos.test_paid_marks)
+        for check, table in zip(checks, (redos.REDOS, redos.CARRIED, redos.MARKS), strict=True):
             for row in table:
                 with payroll_on(stack.database, shop.collation) as payroll:
                     check(payroll, row)

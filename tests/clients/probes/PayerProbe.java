@@ -166,6 +166,9 @@ public final class PayerProbe {
         Sender blind = new Sender(transfer -> callBank(transfer, "POST")).record((connection, transfer, receipt) -> {
             Dialect.query(connection, "INSERT INTO booked VALUES (?, ?, ?)", transfer.reference(),
                     transfer.amount().toPlainString(), receipt);
+            if (transfer.payee().endsWith(".marks")) {
+                Dialect.query(connection, "UPDATE royalty SET status = 'paid' WHERE payee = ?", transfer.payee());
+            }
             if (transfer.payee().endsWith("broken")) {
                 throw new ArithmeticException();
             }

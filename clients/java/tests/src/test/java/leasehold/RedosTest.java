@@ -9,8 +9,11 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import java.math.BigDecimal;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.text.Message;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
@@ -66,6 +69,27 @@ class RedosTest {
                 payroll.seal("ann 120", amount);
                 releaseDespite(payroll, row.get(4));
                 assertEquals("ann=120", payroll.send());
+            }
+        });
+    }
+
+    @TestFactory
+    Stream<DynamicTest> paidMarks() {
+        return each("redos", 2, row -> {
+            try (var payroll = new Payroll()) {
+                Sender sender = new Sender(payroll::accept)
+                        .record((connection, transfer, receipt) -> Dialect.query(connection, row.get(0)));
+                for (int amount : List.of(70, 80, 90)) {
+                    payroll.earn("ann " + amount);
+                    payroll.client.job("pay", JUNE).reads("contract/*").output("payout.period", "statement.period")
+                            .seal("payee", "amount").execute(payroll::pay);
+                    String plan = payroll.query("SELECT last_position FROM leasehold_job WHERE part = '' AND run = ?",
+                            Payroll.RUN).get(0);
+                    Matcher report = Pattern.compile("replaced the rows of (.*?) that").matcher(plan);
+                    assertEquals(amount == 70 ? "-" : row.get(1), report.find() ? report.group(1) : "-");
+                    assertEquals(List.of("FINISHED", "ann=70"), List.of(payroll.release(), payroll.send(sender)));
+                    payroll.startOver();
+                }
             }
         });
     }
