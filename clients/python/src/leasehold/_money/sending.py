@@ -1,5 +1,6 @@
 """One attempt at a transfer: it reads the facts, and carries out the steps that decision.py gives."""
 
+import contextlib
 import hashlib
 import inspect
 import time
@@ -18,7 +19,7 @@ from .._item import Item, is_undone
 from .._job.transactions import Open, Transactions
 from .._link.kafka import log
 from .._wire import Json, encode, fields, reason_of
-from . import decision, names, tables
+from . import decision, names, paid_marks, tables
 from .decision import Answer, Call, Facts, Row, Step
 from .remembered import Remembered
 from .states import PAID, PERHAPS_PAID, State
@@ -67,6 +68,7 @@ class Sending:
         self._stored: Row | None = None
         """As the database has it."""
         self._facts, self._seal, self._is_outdated = Facts(None), "", False
+        self._release_note: Json = {}
         self._failure = say.HELD_WHILE_OPEN()
         """Why the item is put off, without the user's text."""
 
@@ -110,6 +112,7 @@ class Sending:
         item, options, table = self._item, self._options, Transfers(driver, self._run)
         is_in_outbox = outbox.current().lock_one(driver, item.kind, item.name)
         plan, released = table.read_plans()
+        self._release_note = released
         self._seal, sealing = plan.get("seal", ""), plan.get("sealing", {})
         due, self._stored, is_noticed, self._is_outdated = table.read(self._seal, self._key)
         row = self._stored or Row()
@@ -197,7 +200,7 @@ class Sending:
     def _ask_application(self, step: Step) -> Step:
         last = self._stored
         try:
-            with self._transactions.begin(self._item._attempt) as opened:
+            with self._watching_marks(step), self._transactions.begin(self._item._attempt) as opened:
                 if step.then is Call.HOLD:
                     following = self._hold(opened, step)
                     self._take_over(opened.driver, following)
@@ -211,6 +214,11 @@ class Sending:
             self._stored = last
             return self._fail(step, Answer.ERROR, error)
         return decision.after(step, self._facts, Answer.OK, None)
+
+    def _watching_marks(self, step: Step) -> contextlib.AbstractContextManager[None]:
+        if step.then is Call.RECORD and self._options.record:
+            return paid_marks.watching(self._transactions, self._run, self._key, self._release_note)
+        return contextlib.nullcontext()
 
     def _book(self, connection: Any, step: Step) -> object:
         assert step.row

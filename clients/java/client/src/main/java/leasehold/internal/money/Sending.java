@@ -22,6 +22,7 @@ import leasehold.TransferRefusedException;
 import leasehold.internal.basis.Digests;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.job.History;
+import leasehold.internal.job.PaidMarks;
 import leasehold.internal.job.Plan;
 import leasehold.internal.job.Row;
 import leasehold.internal.job.State;
@@ -80,6 +81,7 @@ public final class Sending {
     private TransferRow stored;
     private boolean isOutdated;
     private String seal;
+    private JsonNode releaseNote;
     private Decision decision;
     private Step step;
     /** Whether the step's call of {@code hold} has begun, and has not returned. */
@@ -160,6 +162,7 @@ public final class Sending {
         Map<String, Row> rows = history.table().readPeriods(connection, List.of(run, Names.releasedOf(run)));
         Plan plan = Plan.of(rows.containsKey(run) && rows.get(run).is(State.Whole.FINISHED) ? rows.get(run) : null);
         JsonNode released = Plan.parse(rows.get(Names.releasedOf(run)));
+        releaseNote = released;
         seal = Objects.toString(plan.seal(), "");
         Found found = tables.read(connection, run, seal, key);
         stored = found.row();
@@ -279,7 +282,7 @@ public final class Sending {
         TransferRow last = stored;
         Step[] next = {null};
         try {
-            history.transact(item, open -> {
+            Runnable transaction = () -> history.transact(item, open -> {
                 if (step.books()) {
                     book(open.connection());
                     open.flush();
@@ -288,6 +291,11 @@ public final class Sending {
                     takeOver(open.connection(), next[0]);
                 }
             });
+            if (step.call() == Call.RECORD) {
+                PaidMarks.watching(history, key, releaseNote, transaction);
+            } else {
+                transaction.run();
+            }
         } catch (LeaseLostException lost) {
             throw lost;
         } catch (RuntimeException error) {
