@@ -300,7 +300,7 @@ bool transfer_record_doubt_all(struct app_db *db, int64_t since_us, struct error
 
 bool transfer_record_keep_stops(struct app_db *db, struct error *error) {
     const char *stops = app_db_dialect(db) == APP_MYSQL ? "transfer_keep_stops_mysql" : "transfer_keep_stops";
-    const char *detail = "it was stopped or withheld before Leasehold was installed anew", *sends = TRANSFER_SENDS_MAX;
+    const char *detail = "it may have been stopped before Leasehold was installed anew", *sends = TRANSFER_SENDS_MAX;
     bool is_ok = app_job_query(db, embedded_query("transfer_add_records"), NULL, 0, NULL, error) &&
                  app_job_query(db, embedded_query(stops), &detail, 1, NULL, error) &&
                  app_job_query(db, embedded_query("transfer_keep_refusals"), &sends, 1, NULL, error);

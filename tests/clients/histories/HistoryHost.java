@@ -136,6 +136,8 @@ public final class HistoryHost extends HikariDataSource {
     private void book(Connection connection, Transfer transfer, BigDecimal amount, String receipt, String fault)
             throws SQLException {
         execute(connection, "INSERT INTO ledger VALUES (?, ?, ?)", accountOf(transfer), amount, receipt);
+        execute(connection, "UPDATE payout SET is_paid = ? WHERE payee = ? AND currency = ?", amount.signum() > 0,
+                transfer.payee(), transfer.currency());
         failAt(fault);
     }
 

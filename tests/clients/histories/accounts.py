@@ -36,6 +36,7 @@ class Account:
         """Why nothing may leave until a person asks for it."""
         self.is_dismissed = False
         self.is_held = False
+        self.was_requested = False
         self.faults = []
         self.answers = {}
         """What the bank repeats for each idempotency key."""
@@ -59,6 +60,7 @@ class Account:
         self.by_hand.append(amount)
 
     def send(self, reference, key, amount):
+        self.was_requested = True
         if "unavailable" in self.faults:
             return UNAVAILABLE
         if "loses-request" in self.faults:

@@ -23,7 +23,8 @@ RELEASED = release.VERSIONS["0.7.0"]
 SETUP_FILE = "[application]\nname = shop\n[transfers]\nbrake_after = 0\n"
 TABLES = [
     "CREATE TABLE earning (payee varchar(20), currency char(3), amount int)",
-    "CREATE TABLE payout (period char(7), payee varchar(20), currency char(3), amount int)",
+    "CREATE TABLE payout (period char(7), payee varchar(20), currency char(3), amount int, is_paid boolean, "
+    "PRIMARY KEY (payee, currency))",
     "CREATE TABLE ledger (account varchar(30), amount int, receipt varchar(30))",
 ]
 

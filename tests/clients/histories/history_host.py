@@ -68,6 +68,7 @@ def hold(_connection, transfer):
 
 def record(_connection, transfer, receipt):
     execute("INSERT INTO ledger VALUES (%s, %s, %s)", account_of(transfer), transfer.amount, receipt)
+    execute("UPDATE payout SET is_paid = true WHERE payee = %s AND currency = %s", transfer.payee, transfer.currency)
     assert not has(transfer, "record-fails")
 
 

@@ -112,11 +112,16 @@ class Search:
     # ---- the month's events ----
 
     def release(self):
+        new_payees = [payee for payee in self.payees if self.accounts and not payee.accounts]
         self._store_earnings()
         assert self.deployment.call("compute") == "FINISHED"
-        for doubt in self.deployment.ctl("stuck", "--problem", "doubted", "-o", "json").json:
+        doubts = self.deployment.ctl("stuck", "--problem", "doubted", "-o", "json").json
+        if not doubts:
+            self._check_total([payee.accounts["EUR"] for payee in new_payees if "EUR" in payee.accounts])
+        for doubt in doubts[:1]:
             self.operator.follow(doubt, "--doubts").check(YES)
         assert self.deployment.call("release") == "FINISHED"
+        self._check_marks()
 
     def _store_earnings(self):
         rows = []
@@ -192,10 +197,13 @@ class Search:
         """The stop of a held transfer reaches the application's database only when its hold would be asked again."""
         self.deployment.waits.skip_delays()
         self.deployment.waits.until_rest()
-        self.left_dropped |= {key for key, state in self.operator.read_states().items() if state == "dropped"}
+        states = self.operator.read_states()
+        self.left_dropped |= {key for key, state in states.items() if state == "dropped"}
         self.deployment.install_anew()
         for account in self.accounts.values():
             account.stops = {ADOPTED_STOP if stop in COMMAND_STOPS else stop for stop in account.stops}
+            if states.get(account.key) == "undecided" and not account.was_requested:
+                account.stops.discard(ADOPTED_STOP)  # Its attempt may have left no trace, as the manual warns.
 
     def upgrade(self):
         """Release 0.7.0 has forgotten a cancel if a redo or a restore has enqueued the transfer again."""
@@ -210,6 +218,23 @@ class Search:
 
     def _read_books(self):
         return dict(self.deployment.app.query("SELECT account, SUM(amount) FROM ledger GROUP BY account"))
+
+    def _check_total(self, new_accounts):
+        """Without a doubt, what is booked and what new payees get must not exceed the approved total."""
+        books, in_euros = self._read_books(), [one for one in self.accounts.values() if one.key.endswith("EUR")]
+        leaving = sum(books.get(one.key, 0) for one in in_euros) + sum(one.due for one in new_accounts)
+        approved = sum(max(one.due, 0) for one in in_euros)
+        for account in new_accounts:
+            account.check(leaving <= approved, "Approved", f"{leaving} leaves for an approved {approved}")
+
+    def _check_marks(self):
+        """`record` marks the payout too. A redo discards the marks, and `stuck` must say so."""
+        books = self._read_books()
+        if not books or {"upgrade", "restore"} & set(self.month.steps):
+            return  # Release 0.7.0 has not noted its marks, and a restore can lose the note.
+        is_listed = "paid_marks_lost" in self.deployment.ctl("stuck", "-o", "json").out
+        for key in books:
+            self.accounts[key].check(is_listed, "The books agree", "its paid mark is gone, and nothing says so")
 
     def _check_books(self):
         books, self.states = self._read_books(), self.operator.read_states()

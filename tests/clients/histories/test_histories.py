@@ -68,8 +68,9 @@ def test_one_history(check):
         ("restored", "python on postgresql", 30),
         ("adopted", "java on mariadb", 30),
         ("older-backup", "python on mariadb", 0),
+        ("merged", "python on postgresql", 0),
     ],
-    ids=["restored", "adopted", "older-backup"],
+    ids=["restored", "adopted", "older-backup", "merged"],
 )
 def test_sample(check, seeded, name, stack, more_payees):
     check(history.known_month(name, seeded, more_payees), stack)
