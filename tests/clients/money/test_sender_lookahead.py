@@ -4,9 +4,12 @@
 import threading
 import time
 
+import pytest
+
 from leasectl import YES
 from waiting import eventually
 
+pytestmark = pytest.mark.parametrize("payer", ["django", "java-pool"], indirect=True)
 THREADS = 4
 WHO = ("--actor", "ann", "--reason", "a test")
 
@@ -54,15 +57,16 @@ def test_pause__takes_back_what_was_claimed_in_advance(month):
 
 
 def test_rate_that_holds_the_worker_back__leaves_no_transfer_waiting_for_a_thread(month):
+    """Each second brings one transfer more than there are threads, so any prefetch would take it at once."""
+
     def answer(_reference):
         held.append(count(month, "held"))
-        time.sleep(0.1)
         return "ok"
 
     held = []
     month.bank.fate = answer
-    month.ctl("kind", "set", month.kind, "--rate", "10").check(YES)
-    release(month, 50)
+    month.ctl("kind", "set", month.kind, "--rate", "5").check(YES)
+    release(month, 30)
     month.payer.work(month.kind, "direct", False)
-    eventually(lambda: count(month, "finished") == 50, 120, "all are sent", every=0.5)
+    eventually(lambda: count(month, "finished") == 30, 120, "all are sent", every=0.5)
     assert max(held) <= THREADS
