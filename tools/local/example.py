@@ -8,9 +8,10 @@ import shlex
 import sys
 
 import system
+from example_approver import APPROVER
 from example_database import OWNER
 from example_shop import Shop
-from example_story import APPROVER, Story
+from example_story import Story
 from place import Place
 from processes import free_port
 from story import Teller
@@ -31,6 +32,9 @@ def what_next(shop: Shop, refused: str, key_file: str) -> str:
     )
     exports = "\n".join(f"  export {name}={shlex.quote(value)}" for name, value in settings.items())
     return f"""
+The approval page is {shop.approval_url(shop.month)}
+Log in as {APPROVER}, or as bob, who lacks the permission. The password is {shop.password}.
+
 Everything keeps running until Ctrl-C. The logs are in {shop.folder}. To pay the last seller, paste these
 settings into another shell, correct the account, and retry the transfer:
 
@@ -70,6 +74,7 @@ def show(options: argparse.Namespace) -> int:
             shop = example(place, ending)
             tell(f"setting examples/{shop.source.name} up: its database, its tables and its leasehold.ini")
             shop.set_up()
+            shop.fill()
             shop.start()
             refused = Story(shop, Teller(place, tell)).play()
             tell(f"\nThe console shows the job, its transfers and the refusal: http://{console}/")

@@ -46,9 +46,17 @@ class Example(Shop):
     def migrate(self) -> None:
         self.manage("migrate", login=OWNER)
 
-    def start(self) -> None:
+    def approval_url(self, month: str) -> str:
+        return f"{self.url}/admin/shop/approval/add/?period={month}"
+
+    def fill(self) -> None:
         self.manage("fill_shop")
-        self.launch("web", self.command("runserver", "--noreload", f"127.0.0.1:{self.port}"), self.environment())
+
+    def start(self) -> None:
+        self.manage("add_staff")
+        # The option --insecure serves the admin's style sheets although DEBUG is off.
+        server = self.command("runserver", "--noreload", "--insecure", f"127.0.0.1:{self.port}")
+        self.launch("web", server, self.environment())
         self.launch("workers", self.command("leasehold_workers"), self.environment())
         self.cron = Child("pay_royalties", self.command("pay_royalties"), self.folder / "cron.log", self.environment())
         self.ending.callback(self.cron.stop)

@@ -3,13 +3,16 @@
 import abc
 import contextlib
 import datetime
+import json
 import secrets
 import sys
 import urllib.error
 import urllib.request
 import zoneinfo
 from collections.abc import Callable, Sequence
+from decimal import Decimal
 from pathlib import Path
+from typing import Any
 
 import application
 from example_database import LOGIN, OWNER, ShopDatabase
@@ -57,6 +60,8 @@ class Shop(abc.ABC):
         self.port, self.bank_port = free_port(), free_port()
         self.url, self.bank_url = f"http://127.0.0.1:{self.port}", f"http://127.0.0.1:{self.bank_port}"
         self.month = last_month(self.zone, self.delay)
+        self.password = secrets.token_hex(8)
+        """That of the application's logins."""
         self.children: list[Child] = []
 
     @abc.abstractmethod
@@ -64,11 +69,19 @@ class Shop(abc.ABC):
         """Builds the application if necessary, and creates its tables as the owner."""
 
     @abc.abstractmethod
-    def start(self) -> None:
-        """Fills the tables, and starts the application on `port`, its workers and its timer.
+    def fill(self) -> None:
+        """Adds sellers, and their sales of last month.
 
         The seller 1 must exist. Exactly one seller with sales must have an account that begins with `closed`.
         """
+
+    @abc.abstractmethod
+    def start(self) -> None:
+        """Starts the application on `port`, its workers and its timer."""
+
+    @abc.abstractmethod
+    def approval_url(self, month: str) -> str:
+        """The address of the month's approval page."""
 
     def environment(self, login: str = LOGIN) -> dict[str, str]:
         """The application's settings. The application knows neither the coordinator's database nor its key."""
@@ -77,6 +90,7 @@ class Shop(abc.ABC):
             "SHOP_DATABASE": self.database.url(login),
             "SHOP_BANK_URL": self.bank_url,
             "no_proxy": "127.0.0.1",  # the bank
+            "SHOP_PASSWORD": self.password,
             "SHOP_FILES": str(self.files),
             "SHOP_FIRST_MONTH": self.month,
             "SHOP_FILE_DELAY": str(FILE_DELAY_S),
@@ -92,7 +106,7 @@ class Shop(abc.ABC):
         return child
 
     def set_up(self) -> None:
-        """Everything up to `start`."""
+        """Everything before `fill`."""
         self.files.mkdir()
         self.launch("bank", [sys.executable, EXAMPLES / "bank.py", self.bank_port])
         self.ending.callback(self.database.server.stop)
@@ -105,6 +119,10 @@ class Shop(abc.ABC):
     def apply(self) -> None:
         file, owner = str(self.source / "leasehold.ini"), self.database.url(OWNER)
         application.apply(self.place, file, owner, str(self.folder), self.database.run_as_administrator)
+
+    def payments(self) -> list[dict[str, Any]]:
+        """The bank's statement."""
+        return list(json.loads(request("GET", f"{self.bank_url}/transfers")[1], parse_float=Decimal))
 
     def tend(self) -> None:
         """Called several times a second. Raises if a process has ended."""

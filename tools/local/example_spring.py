@@ -102,6 +102,8 @@ class Example(Shop):
     def command(self, *words: str) -> list[object]:
         return ["java", *JVM_QUICK, "-jar", build(self.source), *words]
 
+    def approval_url(self, month: str) -> str:
+        return f"{self.url}/payouts/{month}"
+
     def start(self) -> None:
-        self.fill()
         self.launch("application", self.command(), self.environment())

@@ -1,16 +1,15 @@
-"""The story of `./dev example`. It uses only the application's HTTP API, and checks the bank and the store."""
+"""The story of `./dev example`. It uses only the application's pages and API, and checks the bank and the store."""
 
-import json
 import secrets
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
+from example_approver import APPROVER, Approver, Page
 from example_database import OWNER
 from example_shop import FILE_DELAY_S, Shop, request
 from story import Teller
 
-APPROVER = "ann"
 PAYING_S = 600
 
 
@@ -22,7 +21,7 @@ def expect(is_true: object, what: str) -> None:
 class Story:
     def __init__(self, shop: Shop, teller: Teller) -> None:
         self.shop, self.teller = shop, teller
-        self.payouts = f"/payouts/{shop.month}"
+        self.approver = Approver(shop)
 
     def play(self) -> str:
         """Returns the name of the transfer that the bank has refused."""
@@ -32,45 +31,40 @@ class Story:
         self.delete_picture()
         return refused
 
-    def call(self, method: str, path: str, body: bytes | dict[str, str] | None = None) -> bytes:
+    def call(self, method: str, path: str, body: bytes | None = None) -> None:
         """Makes a request that must succeed, and shows it."""
-        url, shown = self.shop.url + path, json.dumps(body) if isinstance(body, dict) else ""
-        self.teller.tell(f"{self.teller.bold}{method} {url} {shown}".rstrip() + self.teller.plain)
-        if isinstance(body, dict):
-            status, answer = request(method, url, shown.encode())
-        else:
-            status, answer = request(method, url, body, "application/octet-stream")
+        url = self.shop.url + path
+        self.teller.tell(f"{self.teller.bold}{method} {url}{self.teller.plain}")
+        status, answer = request(method, url, body, "application/octet-stream")
         self.teller.shows(f"{status} {answer.decode(errors='replace')}".rstrip())
         expect(200 <= status < 300, f"{method} {path} succeeds")
-        return answer
 
-    def payments(self) -> list[dict[str, Any]]:
-        return list(json.loads(request("GET", f"{self.shop.bank_url}/transfers")[1]))
-
-    def settle(self) -> dict[str, Any]:
+    def settle(self) -> Page:
         self.teller.chapter("Last month is settled")
         self.teller.says(
             f"The application's timer calls the job 'royalties'. The job computes each seller's payout for "
             f"{self.shop.month}, checks the result, and seals it. The approver can then read the list."
         )
-        self.shop.wait_for(lambda: request("GET", self.shop.url + self.payouts)[0] == 200, "the month has finished")
-        return dict(json.loads(self.call("GET", self.payouts)))
+        page = self.approver.wait_for_list(self.shop.month)
+        self.teller.shows(f"{page.url}: {page.number('total'):,} for {page.number('payees'):,} sellers")
+        return page
 
-    def approve(self, sealed: dict[str, Any]) -> None:
+    def approve(self, sealed: Page) -> None:
         self.teller.chapter("A person approves the list")
-        expect(not self.payments(), "the bank pays nobody before the approval")
+        expect(not self.shop.payments(), "the bank pays nobody before the approval")
         self.teller.says("The bank has paid nobody yet. The approval names the seal, so it covers only these amounts.")
-        self.call("POST", f"{self.payouts}/approval", {"seal": sealed["seal"], "approver": APPROVER})
+        self.approver.approve(sealed)
+        self.teller.shows(f"Approved by {APPROVER}: {sealed.hidden_fields()['seal']}")
 
     def refusals(self) -> list[str]:
         found = self.shop.place.ctl_json("stuck")
         return [one["subject"] for one in found if one["problem"] == "transfer_refused"]
 
-    def pay(self, sealed: dict[str, Any]) -> str:
-        shop, payees, release = self.shop, sealed["payees"], "settlement/send-royalties"
+    def pay(self, sealed: Page) -> str:
+        shop, payees, release = self.shop, int(sealed.number("payees")), "settlement/send-royalties"
         self.teller.chapter("The bank pays")
         self.teller.says(f"The release 'send-royalties' enqueues {payees:,} transfers, and the workers send them.")
-        shop.wait_for(lambda: len(self.payments()) >= payees - 1, "the bank has paid all sellers but one", PAYING_S)
+        shop.wait_for(lambda: len(shop.payments()) >= payees - 1, "the bank has paid all sellers but one", PAYING_S)
         shop.wait_for(self.refusals, "the refusal is listed")
 
         def unpaid() -> list[dict[str, Any]]:
@@ -78,10 +72,10 @@ class Story:
             return list(shop.place.ctl_json(*words, app_database=shop.database.url(OWNER)))
 
         shop.wait_for(lambda: len(unpaid()) == 1, "only one transfer is unpaid")
-        payments, (refused,), owed = self.payments(), self.refusals(), Decimal(str(unpaid()[0]["amount"]))
+        payments, (refused,), owed = shop.payments(), self.refusals(), Decimal(str(unpaid()[0]["amount"]))
         paid = sum(Decimal(str(one["amount"])) for one in payments)
         expect(len(payments) == len({one["reference"] for one in payments}) == payees - 1, "nobody is paid twice")
-        expect(paid + owed == Decimal(str(sealed["totals"]["amount"])), "the payments add up to the approved total")
+        expect(paid + owed == sealed.number("total"), "the payments add up to the approved total")
         self.teller.says(
             f"The bank's statement has {len(payments):,} payments of {paid:,} in all. One seller's account is closed, "
             f"so the bank has refused the remaining {owed:,}. The refused transfer waits for an operator."

@@ -14,6 +14,10 @@ def sales_between(start: datetime, end: datetime) -> QuerySet[Sale]:
     return Sale.objects.filter(booked_at__gte=start, booked_at__lt=end)
 
 
+def sums_by_seller(sales: QuerySet[Sale]) -> QuerySet[Sale]:
+    return sales.order_by().values_list("seller").annotate(Sum("amount"))
+
+
 def share_of(sales: int, rate: Decimal) -> int:
     return int((sales * rate).to_integral_value(ROUND_HALF_UP))
 
@@ -22,7 +26,7 @@ def pay(chunk: leasehold.Chunk) -> object:
     """Each call is one transaction. Returns the position for the next call."""
     sellers = list(Seller.objects.filter(id__gt=chunk.position).order_by("id")[:500])
     sales = sales_between(chunk.period_start, chunk.period_end).filter(seller__in=sellers)
-    sold = dict(sales.order_by().values_list("seller").annotate(Sum("amount")))
+    sold = dict(sums_by_seller(sales))
     Payout.objects.bulk_create(
         Payout(period=chunk.period, seller=one, sales=sold[one.id], amount=share_of(sold[one.id], one.rate))
         for one in sellers
@@ -49,7 +53,8 @@ def settle_royalties() -> leasehold.Outcome:
             "royalties",
             months,
             pay,
-            watch=lambda month: sales_between(month.start, month.end).values("id", "seller", "amount", "seller__rate"),
+            reads="seller/*",
+            watch=lambda month: sums_by_seller(sales_between(month.start, month.end)),
             output=Payout.period,
             check=covers_all_sales,
             totals=totals,

@@ -1,5 +1,5 @@
 # mypy: allow-subclassing-any, allow-untyped-decorators
-"""The shop's tables. Every amount is a whole number of the currency's smallest unit, such as cents."""
+"""The shop's tables. Every amount is a whole number of won, the currency's smallest unit."""
 
 from pathlib import PurePath
 from uuid import uuid4

@@ -2,7 +2,6 @@
 """examples/django: `./dev example django`, the example's own tests, and what its two pages promise beyond the story."""
 
 import contextlib
-import json
 import re
 import shlex
 import signal
@@ -17,7 +16,7 @@ import example
 import example_django
 import system
 from applications import python
-from django_example import SELLERS, add_guard, copy_example
+from django_example import SELLERS, copy_example
 from example_database import OWNER, OnMariadb, OnPostgresql
 from example_shop import request
 from example_story import Story
@@ -94,15 +93,16 @@ def test_without_once__stays_up_until_ctrl_c(postgres, kafka, build, folder):
 @SERVERS
 def test_after_the_story__the_printed_commands_pay_the_last_seller_and_nothing_is_warned_of(shop):
     shop.set_up()
+    shop.fill()
     shop.start()
     story = Story(shop, Teller(shop.place, print))
     refused = story.play()
     key = system.keep_token_key(shop.place)["token_key_file"]
     lines = [line for line in example.what_next(shop, refused, key).splitlines() if line.startswith("  ")]
     run(["sh", "-ec", "\n".join(lines)], env={"no_proxy": "127.0.0.1"})
-    approved = json.loads(request("GET", shop.url + story.payouts)[1])
-    shop.wait_for(lambda: len(story.payments()) == approved["payees"], "the last seller is paid")
-    assert sum(int(one["amount"]) for one in story.payments()) == int(approved["totals"]["amount"])
+    approved = story.approver.read(shop.month)
+    shop.wait_for(lambda: len(shop.payments()) == approved.number("payees"), "the last seller is paid")
+    assert sum(int(one["amount"]) for one in shop.payments()) == approved.number("total")
     assert shop.database.admin.value(WRONG_PAYOUTS) == 0
     for line in snippet("job-django.md", "look").splitlines():
         words = line.replace("2026-06", shop.month).split()[1:]
@@ -156,25 +156,22 @@ def go_on_selling(shop):
 
 
 @SERVERS
-def test_watch__starts_over_after_an_edited_rate_but_not_after_a_sale_of_the_next_month(shop):
+def test_watch__starts_over_after_an_edited_sale_but_not_after_a_sale_of_the_next_month(shop):
     shop.set_up()
     shop.manage("fill_shop")
     with during_a_run(shop) as job:
-        shop.database.admin.query(f"UPDATE seller SET rate = 0.1 WHERE id IN (1, {SELLERS - 1})")
+        shop.database.admin.query(f"UPDATE sale SET amount = 1 WHERE seller_id IN (1, {SELLERS - 1})")
     assert job.returncode() == 1 and "BasisChanged" in job.log_tail()
     with during_a_run(shop) as job:
         go_on_selling(shop)
-        shop.database.admin.query(NEW_SELLER)
     assert job.returncode() == 0 and job.log_tail(1) == "FINISHED"
     assert shop.database.admin.value(WRONG_PAYOUTS) == 0
 
 
 @SERVERS
-def test_guard_step__refuses_an_edit_during_the_run(shop):
+def test_guard__refuses_a_rate_during_the_run_and_a_later_one_is_no_late_change(shop):
     shop.set_up()
     shop.manage("fill_shop")
-    add_guard(shop.source)
-    shop.apply()
     with during_a_run(shop) as job:
         for refused in ("UPDATE seller SET rate = 0.1 WHERE id = 1", NEW_SELLER):
             with pytest.raises((psycopg2.Error, pymysql.Error), match=f"royalties/{shop.month}"):
@@ -183,4 +180,6 @@ def test_guard_step__refuses_an_edit_during_the_run(shop):
     assert job.returncode() == 0 and job.log_tail(1) == "FINISHED"
     assert shop.database.admin.value(WRONG_PAYOUTS) == 0
     shop.database.admin.query("UPDATE seller SET rate = 0.1 WHERE id = 1")
+    assert "royalties: ALREADY_FINISHED" in shop.manage("pay_royalties")
+    assert shop.place.ctl_json("stuck", "--problem", "late_change") == []
     assert warnings_of_doctor(shop) == []

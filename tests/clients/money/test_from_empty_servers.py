@@ -17,7 +17,7 @@ import pytest
 import system
 from adopters import application_on, other_than_in_place
 from applications import python
-from django_example import PAYEES, add_guard, copy_example, edit
+from django_example import PAYEES, copy_example, edit
 from example_shop import last_month
 from example_shop import request as ask
 from harness import Kafka, Place
@@ -41,13 +41,13 @@ MONTH_END = f"""
 from django.core.files.base import ContentFile
 from django.core.management import call_command
 from shop.models import Approval, Seller
-from shop.views import sealed_list
+from leasehold import Client
 
 call_command("fill_shop")
 Seller.objects.filter(account__startswith="closed").update(account="reopened")
 Seller.objects.create(rate=1, picture=ContentFile(b"text", "계약서.txt")).delete()
 call_command("pay_royalties")
-Approval.objects.create(period="{MONTH}", seal=sealed_list("{MONTH}").seal, approver="ann")
+Approval.objects.create(period="{MONTH}", seal=Client().sealed_list("royalties", "{MONTH}").seal, approver="ann")
 call_command("pay_royalties")
 """
 
@@ -108,8 +108,8 @@ def place(postgres, broker, build, folder, kafka_acls):
 
 
 def write_project(folder):
-    """The example with its guard, and with a login for Kafka as setup-file.md describes it."""
-    add_guard(copy_example(folder))
+    """The example with a login for Kafka as setup-file.md describes it."""
+    copy_example(folder)
     edit(folder / "config/settings.py", "LOGGING =", f"{KAFKA_LOGIN}LOGGING =")
     edit(folder / "shop/models.py", "{uuid4()}", "{PurePath(filename).stem}")
     for file in (folder / "shop/jobs.py", folder / "shop/transfers.py"):
@@ -165,8 +165,7 @@ def test_manual__sends_and_quarantines_and_a_second_apply_changes_nothing(reques
 
         done = shell(snippet("setup-file.md", "acls"))
         assert done.returncode == YES, done
-        apply, forward = snippet("job-django.md", "setup").splitlines()
-        assert [apply, forward] == snippet("money.md", "setup").splitlines()
+        apply, forward = snippet("money.md", "setup").splitlines()
         assert [apply, forward] == snippet("cleanup-django.md", "setup").splitlines()
         done = shell(apply)
         assert done.returncode == (PERMISSION if shop.is_mysql else YES), done

@@ -10,7 +10,6 @@ import re
 import shutil
 import subprocess
 import sys
-from decimal import Decimal
 from pathlib import Path
 
 import psycopg2
@@ -20,11 +19,12 @@ import pytest
 import example
 import example_spring
 import system
-from example_database import LOGIN, NAME, OWNER, ROWS, OnMariadb, OnPostgresql
+from example_approver import Approver
+from example_database import OWNER, OnMariadb, OnPostgresql
 from example_shop import request
+from example_shops import OnMysql
 from example_story import Story
 from maven import copy, mvn
-from mysql import MYSQL, MysqlDatabase, MysqlServer
 from pages import ROOT, snippet
 from processes import run
 from story import Teller
@@ -37,17 +37,6 @@ DUE = """SELECT seller.id, round(sum(amount) * rate, 2) FROM sale JOIN seller ON
 WHERE booked_at >= %s AND booked_at < %s GROUP BY seller.id, rate"""
 WEBHOOK_IMPORTS = "leasehold org.springframework.beans.factory.annotation org.springframework.transaction.annotation"
 WEBHOOK_IMPORTS += " org.springframework.web.bind.annotation"
-
-
-class OnMysql(OnMariadb):
-    def __init__(self, folder):
-        super().__init__(folder)
-        self.server = MysqlServer(folder, MYSQL)
-        self.admin = MysqlDatabase(self.server, NAME)
-
-    def grant_tables(self):
-        """Nothing in performance_schema: here the script of `leasectl apply` must grant that."""
-        self.admin.query(f"GRANT {ROWS} ON {NAME}.* TO {LOGIN}")
 
 
 def on(*servers):
@@ -75,20 +64,17 @@ class Copy(example_spring.Example):
 
     def wait_until_settled(self, month):
         """Returns the payouts, which must be what the database itself computes."""
-        self.wait_for(lambda: request("GET", f"{self.url}/payouts/{month}")[0] == 200, f"{month} has finished")
+        Approver(self).wait_for_list(month)
         payouts = dict(self.database.admin.query("SELECT seller_id, amount FROM payout WHERE period = %s", [month]))
         assert payouts == dict(self.database.admin.query(DUE, self.bounds(month)))
         return payouts
 
     def approve(self, month):
-        seal = json.loads(request("GET", f"{self.url}/payouts/{month}")[1])["seal"]
-        self.post(f"/payouts/{month}/approval", seal=seal, approver="ann")
+        approver = Approver(self)
+        approver.approve(approver.read(month))
 
     def post(self, path, **body):
         assert request("POST", self.url + path, json.dumps(body).encode())[0] == 200
-
-    def payments(self):
-        return json.loads(request("GET", f"{self.bank_url}/transfers")[1], parse_float=Decimal)
 
     def log(self):
         return (self.folder / "application.log").read_text(encoding="utf-8")
@@ -120,6 +106,7 @@ def add_holds_and_returns(source):
     old = re.search(r"    @ItemHandler.*?\n    }\n", (code / "Transfers.java").read_text(encoding="utf-8"), re.S)[0]
     jdbc = "@org.springframework.beans.factory.annotation.Autowired org.springframework.jdbc.core.JdbcTemplate jdbc;"
     replace(code / "Transfers.java", old, jdbc + snippet("sender-java.md", "sender"))
+    replace(code / "Security.java", '"/error"', '"/error", "/returns"')
     imports = "".join(f"import {name}.*;" for name in WEBHOOK_IMPORTS.split())
     (code / "ReturnController.java").write_text(f"package shop; {imports} {snippet('sender-java.md', 'webhook')}")
     for schema in (source / "schema").iterdir():
@@ -146,6 +133,7 @@ def test_set_up_file_of_the_files_page__is_a_part_of_the_example_s():
 @on(OnMysql, OnMariadb, OnPostgresql)
 def test_after_the_story__the_last_seller_is_paid_a_file_is_restored_and_nothing_is_warned_of(shop):
     shop.set_up()
+    shop.fill()
     shop.start()
     refused = Story(shop, Teller(shop.place, print)).play()
     key = system.keep_token_key(shop.place)["token_key_file"]
@@ -240,19 +228,17 @@ def go_on_selling(shop):
 
 
 @on(OnMariadb)
-@pytest.mark.parametrize("is_edited", [False, True], ids=["next_month", "edited_rate"])
+@pytest.mark.parametrize("is_edited", [False, True], ids=["next_month", "edited_sale"])
 def test_watch__starts_over_only_after_a_change_of_the_month_s_inputs(shop, is_edited):
     with during_a_run(shop):
         go_on_selling(shop)
-        shop.database.admin.query("INSERT INTO seller (name, account, rate) VALUES ('New', 'new', 0.5)")
         if is_edited:
-            shop.database.admin.query("UPDATE seller SET rate = 0.1 WHERE id = 1")
+            shop.database.admin.query("UPDATE sale SET amount = 1 WHERE seller_id = 1")
     assert ("starts over" in shop.log()) == is_edited
 
 
 @on(OnMysql, OnPostgresql)
-def test_guard_step__refuses_an_edit_during_the_run(shop):
-    run(["git", "apply", "guard.diff"], cwd=shop.source)
+def test_guard__refuses_an_edit_during_the_run(shop):
     edit = "UPDATE seller SET rate = 0.1 WHERE id = 1"
     add = "INSERT INTO seller (name, account, rate) VALUES ('New', 'new', 0.5)"
     with during_a_run(shop):

@@ -1,10 +1,8 @@
 """A copy of examples/django that a test may edit."""
 
-import os
 import shutil
 
-from pages import ROOT, snippet
-from processes import run
+from pages import ROOT
 
 SELLERS = 300
 PAYEES = 294  # every 50th seller has sold nothing
@@ -22,9 +20,3 @@ def copy_example(folder):
     edit(folder / "shop/management/commands/fill_shop.py", "SELLERS = 2000", f"SELLERS = {SELLERS}")
     edit(folder / "shop/jobs.py", "[:500]", "[:100]")
     return folder
-
-
-def add_guard(folder):
-    """Follows the page's step."""
-    (folder / "page.diff").write_text(snippet("job-django.md", "guard"), encoding="utf-8")
-    run(["git", "apply", "page.diff"], cwd=folder, env={"GIT_DIR": os.devnull})

@@ -183,9 +183,10 @@ def test_stuck__prints_each_choice_under_its_problem(reader):
         "it has finished, but a cause  late_change"
     )
     assert [line.strip() for line in lines[2:]] == [
-        "once you have settled the difference in a later period:",
+        "once you have booked the difference as a correction that the next period pays:",
         "leasectl dismiss settlement/fees/4" + WHO,
-        "to redo it, if the job's discard undoes all that it wrote; this DESTROYS the period's output, "
+        "if it is wrong as a whole, and the job's discard undoes all that it wrote; "
+        "this DESTROYS the period's output, "
         "at the job's next call:",
         "leasectl start-over settlement/fees/4 --discard --app-database URL" + WHO,
     ]

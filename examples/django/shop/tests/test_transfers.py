@@ -1,5 +1,4 @@
 # mypy: allow-untyped-decorators
-import json
 import socket
 from collections.abc import Iterator
 from datetime import datetime
@@ -9,6 +8,7 @@ from unittest.mock import Mock, patch
 
 import pytest
 import requests
+from django.contrib.auth.models import Permission, User
 from django.test import Client
 
 import leasehold
@@ -19,6 +19,7 @@ from shop.models import Sale, Seller
 from shop.transfers import release_royalties, sender
 
 pytestmark = pytest.mark.django_db(transaction=True)
+PAGE = "/admin/shop/approval/add/?period=2026-06"
 TRANSFER = leasehold.Transfer("settlement/royalties/2026-06/17", "2026-06", "17", Decimal(700), "a-key")
 
 
@@ -30,19 +31,21 @@ NOT_FOUND = answer(404, error="no such transfer")
 
 
 def approve(client: Client, seal: str) -> int:
-    body = json.dumps({"seal": seal, "approver": "ann"})
-    return int(client.post("/payouts/2026-06/approval", body, "application/json").status_code)
+    return int(client.post(PAGE, {"seal": seal}).status_code)
 
 
 @pytest.fixture
 def seal(leasehold_kit: Kit, client: Client) -> str:
-    """Settles June, in which the seller 17 has earned 700."""
+    """Settles June, in which the seller 17 has earned 700, and logs an approver in."""
+    approver = User.objects.create_user("ann", is_staff=True)
+    approver.user_permissions.add(Permission.objects.get(codename="add_approval"))
+    client.force_login(approver)
     seller = Seller.objects.create(id=17, account="account-17", rate=Decimal("0.7"))
     Sale.objects.create(seller=seller, amount=1000, booked_at=datetime.fromisoformat("2026-06-15T12:00+09:00"))
     leasehold_kit.set_time(datetime.fromisoformat("2026-07-02T00:00+09:00"))
-    assert client.get("/payouts/2026-06").status_code == 404
+    assert client.get(PAGE).status_code == 404
     settle_royalties()
-    return str(client.get("/payouts/2026-06").json()["seal"])
+    return str(client.get(PAGE).context["sealed"].seal)
 
 
 @pytest.fixture
@@ -54,8 +57,14 @@ def released(seal: str, client: Client) -> None:
 def test_only_an_approval_of_the_seal_releases_the_month(seal: str, client: Client) -> None:
     assert approve(client, "an older seal") == 409
     assert release_royalties() is leasehold.Outcome.NOT_READY
-    assert approve(client, seal) == 204
+    assert approve(client, seal) == 302
     assert release_royalties() is leasehold.Outcome.FINISHED
+
+
+def test_staff_without_the_permission_cannot_approve(seal: str, client: Client) -> None:
+    client.force_login(User.objects.create_user("bob", is_staff=True))
+    assert approve(client, seal) == 403
+    assert release_royalties() is leasehold.Outcome.NOT_READY
 
 
 def test_a_payment_whose_answer_is_lost_is_found_and_not_sent_again(released: None, leasehold_kit: Kit) -> None:

@@ -17,4 +17,8 @@ class Approval {
         this.seal = seal;
         this.approver = approver;
     }
+
+    String getApprover() {
+        return approver;
+    }
 }

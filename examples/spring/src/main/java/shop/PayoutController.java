@@ -1,51 +1,92 @@
 package shop;
 
-import java.math.BigDecimal;
+import java.security.Principal;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import leasehold.Leasehold;
 import leasehold.SealedList;
+import leasehold.UnsendableException;
 import org.springframework.http.HttpStatus;
+import org.springframework.stereotype.Controller;
+import org.springframework.web.bind.annotation.ExceptionHandler;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.PostMapping;
-import org.springframework.web.bind.annotation.RequestBody;
-import org.springframework.web.bind.annotation.RestController;
-import org.springframework.web.server.ResponseStatusException;
+import org.springframework.web.bind.annotation.RequestParam;
+import org.springframework.web.servlet.ModelAndView;
 
-/** In production, let only approvers call it, and take the approver's name from the login. */
-@RestController
+/** The approval page. {@link Security} lets only approvers reach it. */
+@Controller
 class PayoutController {
+    private static final String CURRENCY = "USD";
+
     private final Leasehold leasehold;
     private final Approvals approvals;
+    private final Payouts payouts;
 
-    PayoutController(Leasehold leasehold, Approvals approvals) {
+    PayoutController(Leasehold leasehold, Approvals approvals, Payouts payouts) {
         this.leasehold = leasehold;
         this.approvals = approvals;
+        this.payouts = payouts;
     }
 
-    record Summary(String seal, long payees, Map<String, BigDecimal> totals,
-            List<SealedList.Payment> largest, List<SealedList.Payment> negatives) {}
-
-    record Decision(String seal, String approver) {}
+    @GetMapping("/payouts")
+    ModelAndView months() {
+        return page(HttpStatus.OK);
+    }
 
     @GetMapping("/payouts/{period}")
-    Summary show(@PathVariable String period) {
-        SealedList list = leasehold.job("royalties", period).sealedList()
-                .orElseThrow(() -> new ResponseStatusException(HttpStatus.NOT_FOUND, "the month has not finished"));
-        return new Summary(list.seal(), list.payees(), list.totals(), list.largest(10), list.negatives());
+    ModelAndView show(@PathVariable String period) {
+        SealedList list = leasehold.job("royalties", period).sealedList().orElse(null);
+        if (list == null) {
+            return page(HttpStatus.NOT_FOUND).addObject("error", "The month has not finished.");
+        }
+        String approver = approvals.findById(list.seal()).map(Approval::getApprover).orElse(null);
+        return page(HttpStatus.OK).addObject("list", list).addObject("tables", tablesOf(list))
+                .addObject("approver", approver);
     }
 
-    @PostMapping("/payouts/{period}/approval")
-    void approve(@PathVariable String period, @RequestBody Decision decision) {
-        if (decision.approver() == null || decision.approver().isBlank()) {
-            throw new ResponseStatusException(HttpStatus.BAD_REQUEST, "name the approver");
+    @PostMapping("/payouts/{period}")
+    ModelAndView approve(@PathVariable String period, @RequestParam String seal, Principal approver) {
+        SealedList list = leasehold.job("royalties", period).sealedList().orElse(null);
+        if (list == null || !list.seal().equals(seal)) {
+            return showChanged(period);
         }
-        if (!show(period).seal().equals(decision.seal())) {
-            throw new ResponseStatusException(HttpStatus.CONFLICT, "the list has another seal: read the list again");
+        if (!approvals.existsById(seal)) {
+            approvals.save(new Approval(seal, approver.getName()));
         }
-        if (!approvals.existsById(decision.seal())) {
-            approvals.save(new Approval(decision.seal(), decision.approver()));
+        return new ModelAndView("redirect:/payouts/{period}");
+    }
+
+    @ExceptionHandler
+    ModelAndView showFault(UnsendableException fault) {
+        return page(HttpStatus.CONFLICT).addObject("error", fault.getMessage());
+    }
+
+    private ModelAndView showChanged(String period) {
+        ModelAndView page = show(period).addObject("error", "The amounts have changed. Read the list again.");
+        page.setStatus(HttpStatus.CONFLICT);
+        return page;
+    }
+
+    private ModelAndView page(HttpStatus status) {
+        return new ModelAndView("approval", Map.of("periods", payouts.latestPeriods(), "currency", CURRENCY), status);
+    }
+
+    /** The payments that an approver should look at, by heading. */
+    private static Map<String, List<SealedList.Payment>> tablesOf(SealedList list) {
+        Map<String, List<SealedList.Payment>> tables = new LinkedHashMap<>();
+        tables.put("Largest payments", list.largest(10));
+        tables.put("Negative amounts, which are not sent", list.negatives());
+        tables.put("Fractions of the currency's smallest unit", list.fractions(CURRENCY));
+        if (list.preview() != null) {
+            tables.put("New since the last release", list.preview().added());
+            tables.put("Paid too much, which is not taken back", list.preview().overpaid());
+            tables.put("Paid too little, which is not made up", list.preview().underpaid());
+            tables.put("Refused or returned, and sent only after a retry", list.preview().stopped());
         }
+        tables.values().removeIf(List::isEmpty);
+        return tables;
     }
 }

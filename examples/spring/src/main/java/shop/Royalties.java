@@ -30,9 +30,10 @@ class Royalties {
             columnZone = "UTC",
             delay = "10m",
             version = 1,
+            reads = "seller/*",
             watch = """
-                    SELECT sale.id, seller_id, amount, rate FROM sale JOIN seller ON seller.id = seller_id
-                    WHERE booked_at >= #{#start} AND booked_at < #{#end}""",
+                    SELECT seller_id, SUM(amount) FROM sale
+                    WHERE booked_at >= #{#start} AND booked_at < #{#end} GROUP BY seller_id""",
             output = "payout.period",
             seal = @Seal(payee = "seller_id", amount = "amount"))
     public void settle() {

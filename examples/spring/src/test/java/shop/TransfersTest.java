@@ -1,16 +1,17 @@
 package shop;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.math.BigDecimal;
 import java.time.Instant;
+import leasehold.SealedList;
 import leasehold.TestLeasehold;
 import leasehold.spring.InProcessLeasehold;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.http.HttpStatus;
 import org.springframework.test.context.DynamicPropertyRegistry;
 import org.springframework.test.context.DynamicPropertySource;
 import org.springframework.test.context.TestPropertySource;
@@ -45,14 +46,14 @@ class TransfersTest {
         String silent = transferTo("silent");
         String closed = transferTo("closed");
         leasehold.setTime(Instant.parse("2026-07-02T00:00:00Z"));
-        assertThatThrownBy(() -> approver.show("2026-06")).hasMessageContaining("404");
+        assertThat(approver.show("2026-06").getStatus()).isEqualTo(HttpStatus.NOT_FOUND);
         royalties.settle();
-        assertThatThrownBy(() -> approver.approve("2026-06", new PayoutController.Decision("an old seal", "ann")))
-                .hasMessageContaining("409");
+        assertThat(approver.approve("2026-06", "an old seal", () -> "ann").getStatus()).isEqualTo(HttpStatus.CONFLICT);
         transfers.release();
         assertThat(leasehold.state("settlement", "send-royalties/2026-06")).isNotEqualTo("finished");
 
-        approver.approve("2026-06", new PayoutController.Decision(approver.show("2026-06").seal(), "ann"));
+        SealedList shown = (SealedList) approver.show("2026-06").getModel().get("list");
+        approver.approve("2026-06", shown.seal(), () -> "ann");
         transfers.release();
         assertThat(leasehold.await("transfers", open)).isEqualTo("finished");
         assertThat(leasehold.await("transfers", silent)).isEqualTo("finished");

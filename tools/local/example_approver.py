@@ -1,0 +1,61 @@
+"""A person who logs in to an example application, and uses its approval page without a browser."""
+
+import html
+import re
+import urllib.error
+import urllib.parse
+import urllib.request
+from decimal import Decimal
+from typing import NamedTuple
+
+from example_shop import Shop
+
+APPROVER = "ann"
+
+
+class Page(NamedTuple):
+    status: int
+    """It is 0 if nobody listens."""
+    url: str
+    text: str
+
+    def number(self, element: str) -> Decimal:
+        """The number in the element with that id."""
+        (digits,) = re.findall(rf'id="{element}">([\d,.]+)<', self.text)
+        return Decimal(digits.replace(",", ""))
+
+    def hidden_fields(self) -> dict[str, str]:
+        inputs = [dict(re.findall(r'(\w+)="([^"]*)"', tag)) for tag in re.findall(r"<input [^>]*>", self.text)]
+        return {field["name"]: html.unescape(field["value"]) for field in inputs if field.get("type") == "hidden"}
+
+
+class Approver:
+    def __init__(self, shop: Shop) -> None:
+        self._shop = shop
+        self._http = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor())
+
+    def read(self, month: str) -> Page:
+        """Logs in if the application asks for that."""
+        page = self._open(self._shop.approval_url(month))
+        if 'name="password"' in page.text:
+            return self._open(page.url, page.hidden_fields() | {"username": APPROVER, "password": self._shop.password})
+        return page
+
+    def wait_for_list(self, month: str) -> Page:
+        self._shop.wait_for(lambda: 'id="total"' in self.read(month).text, f"{month} has finished")
+        return self.read(month)
+
+    def approve(self, page: Page) -> None:
+        answer = self._open(page.url, page.hidden_fields())
+        if f"Approved by {APPROVER}" not in answer.text:
+            raise RuntimeError(f"the approval at {page.url} has failed with the status {answer.status}")
+
+    def _open(self, url: str, form: dict[str, str] | None = None) -> Page:
+        body = urllib.parse.urlencode(form).encode() if form else None
+        try:
+            with self._http.open(urllib.request.Request(url, body, {"Accept": "text/html"}), timeout=60) as answer:
+                return Page(answer.status, answer.url, answer.read().decode())
+        except urllib.error.HTTPError as error:
+            return Page(error.code, url, error.read().decode())
+        except urllib.error.URLError:
+            return Page(0, url, "")
