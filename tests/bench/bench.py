@@ -17,6 +17,7 @@ import tempfile
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../clients/support"))
 
 import bulk_costs
+import example_costs
 import job_costs
 import release
 import transfer_costs
@@ -53,6 +54,7 @@ class Sizes:
         self.covered_rounds = 10 if smoke else 200
         self.items = 2000 if smoke else 100_000
         self.contracts = self.items
+        self.case = ""
         self.release = release.LATEST
         self.guard_rounds = 3 if smoke else 40
         self.turns = 3 if smoke else 200
@@ -234,8 +236,8 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "bulk": bulk_costs.bulk, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs, "outbox": outbox, "files": files, "outage": outage} | job_costs.PARTS | transfer_costs.PARTS
-BY_NAME = ("guard", "bulk", "mysql", "fence", "workers", "ctl", "runs", "outbox", "files", "outage", *job_costs.PARTS, *transfer_costs.PARTS)      # run only when asked for
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "bulk": bulk_costs.bulk, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs, "outbox": outbox, "files": files, "outage": outage} | job_costs.PARTS | transfer_costs.PARTS | example_costs.PARTS
+BY_NAME = ("guard", "bulk", "mysql", "fence", "workers", "ctl", "runs", "outbox", "files", "outage", *job_costs.PARTS, *transfer_costs.PARTS, *example_costs.PARTS)      # run only when asked for
 
 
 def show(found):
@@ -258,11 +260,13 @@ def main():
     parser.add_argument("--only", nargs="+", choices=sorted(PARTS), help=f"these parts only (without it: all but {', '.join(BY_NAME)})")
     parser.add_argument("--rounds", type=int, help="how often the sides of a ratio take turns (3)")
     parser.add_argument("--contracts", type=int, help="the size of a settlement (100000)")
+    earnest.add_argument("--case", default="", help="of the examples, only those with this in their label, such as 'Django on MySQL'")
     parser.add_argument("--release", choices=release.VERSIONS, help="the release to compare with (the latest)")
     options = parser.parse_args()
     sizes = Sizes(options.smoke)
     sizes.rounds, sizes.contracts = options.rounds or sizes.rounds, options.contracts or sizes.contracts
     sizes.release = release.VERSIONS.get(options.release, sizes.release)
+    sizes.case = options.case
     found = {}
     with tempfile.TemporaryDirectory(prefix="leasehold-bench-") as folder:
         os.chmod(folder, 0o711)

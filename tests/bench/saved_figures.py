@@ -10,10 +10,9 @@ from pathlib import Path
 
 HERE = Path(__file__).parent
 SAVED = HERE / "figures.json"
-ROWS = [
-    (name, row.get("aim"), row["better"], row["what"])
-    for name, row in tomllib.loads((HERE / "rows.toml").read_text(encoding="utf-8")).items()
-]
+_DEFINED = tomllib.loads((HERE / "rows.toml").read_text(encoding="utf-8"))
+ROWS = [(name, row.get("aim"), row["better"], row["what"]) for name, row in _DEFINED.items()]
+NEW = {name for name, row in _DEFINED.items() if row.get("is_new")}
 
 
 def load():

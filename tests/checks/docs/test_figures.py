@@ -15,7 +15,9 @@ def shown(value):
 
 
 def test_table__has_each_row_as_it_was_saved():
-    saved, names = BENCH["load"](), [name for name, *_ in BENCH["ROWS"]]
+    measured = [row for row in BENCH["ROWS"] if row[0] not in BENCH["NEW"]]
+    saved, names = BENCH["load"](), [name for name, *_ in measured]
+    assert not BENCH["NEW"] & set(saved), "remove is_new from the rows that have a figure now"
     assert list(saved) == names, "measure the missing rows with ./dev bench -- --save --only PART"
     machines = list(dict.fromkeys(row["hardware"] for row in saved.values()))
     rows = [
@@ -24,7 +26,7 @@ def test_table__has_each_row_as_it_was_saved():
             f"**{shown(row['value'])}** ({better} is better)<br>{cell(row['behind']).replace('; ', '<br>')}",
             f"{cell(what)}.<br>`{row['command']}` on machine {machines.index(row['hardware']) + 1}",
         )
-        for (name, _, better, what), row in zip(BENCH["ROWS"], saved.values(), strict=True)
+        for (name, _, better, what), row in zip(measured, saved.values(), strict=True)
     ]
     legend = "".join(f"- Machine {number}: {text}.\n" for number, text in enumerate(machines, 1))
     compare("benchmarks.md", "figures", f"{legend}\n{table('| Row | Figure | Method |', rows)}")

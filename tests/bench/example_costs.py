@@ -1,0 +1,186 @@
+"""What the examples' own job and transfers cost at their default settings, in Django and Spring, on both servers."""
+
+import bisect
+import contextlib
+import itertools
+import os
+import re
+import runpy
+import shutil
+import subprocess
+import threading
+import time
+
+import example_spring
+import release
+from example_shops import SERVERS, OnMysql, add_sellers, copied_shop
+from job_costs import PROGRAMS, Pass, compare, worst
+from rounds import cpu_s, in_turn
+
+SALES_OF_A_SELLER = 50
+BANK_S = 0.05
+BANK = runpy.run_path(str(release.ROOT / "examples/bank.py"))
+WITHOUT_LEASEHOLD = {"SPRING_AUTOCONFIGURE_EXCLUDE": "leasehold.spring.LeaseholdAutoConfiguration"}
+
+
+def cases_of(bench):
+    """Each one's label, framework and server."""
+    for framework, server in itertools.product(("Django", "Spring"), ("PostgreSQL", "MySQL")):
+        if bench.sizes.case in (label := f"{framework} on {server}"):
+            yield label, framework.lower(), server.lower()
+
+
+def add_java_program(source):
+    """Also makes a copy of the job that needs no Leasehold, and gives a released example the present client."""
+    code = source / "src/main/java/shop"
+    shutil.copy(PROGRAMS / "Example.java", code)
+    job = (code / "Royalties.java").read_text().replace("Royalties", "PlainRoyalties")
+    plain = re.sub(r"@Scheduled\(.*CurrentJob.get\(\);", "void settle(Example.PlainJob job) {", job, flags=re.S)
+    (code / "PlainRoyalties.java").write_text(plain)
+    shutil.copy(release.ROOT / "examples/spring/pom.xml", source)
+
+
+@contextlib.contextmanager
+def filled_shop(bench, framework, server, sellers, tree=release.ROOT):
+    with contextlib.closing(bench.place()) as place, copied_shop(place, framework, SERVERS[server], tree) as shop:
+        place.coordinator().start()
+        if framework == "spring":
+            add_java_program(shop.source)
+        else:
+            shutil.copy(PROGRAMS / "example.py", shop.source)
+        shop.set_up()
+        query, is_mysql = shop.database.admin.query, isinstance(shop.database, OnMysql)
+        if is_mysql:
+            query(f"SET GLOBAL innodb_buffer_pool_size = {2**30}")
+        add_sellers(shop, sellers)
+        for number in range(SALES_OF_A_SELLER):
+            sale = f"id, 1000 + MOD(id, 97), TIMESTAMP '{shop.month}-{2 + number // 2:02} 12:00:00'"
+            query(f"INSERT INTO sale (seller_id, amount, booked_at) SELECT {sale} FROM seller ORDER BY id")
+        query("ANALYZE TABLE seller, sale" if is_mysql else "VACUUM ANALYZE")
+        yield shop
+
+
+def start_program(shop, **settings):
+    """Returns a function that runs a verb in one process of the application, whose timer is off."""
+    if isinstance(shop, example_spring.Example):
+        options = ["--logging.level.root=WARN", "--spring.main.web-application-type=none"]
+        command = ["java", "-Xmx256m", "-jar", example_spring.build(shop.source), *options]
+    else:
+        command = shop.command("shell", "-c", "import logging; logging.disable(logging.INFO); import example")
+    environment = os.environ | shop.environment() | {"SHOP_CRON": "-"} | settings
+    process = subprocess.Popen(command, env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    shop.ending.enter_context(process)
+    shop.ending.callback(process.kill)
+
+    def used_s():
+        return cpu_s(shop.database.server.child.process.pid) + cpu_s(process.pid)
+
+    def ask(verb):
+        before, said = used_s(), []
+        print(verb, shop.month, file=process.stdin, flush=True)
+        for line in process.stdout:
+            if line.startswith("done "):
+                seconds, megabytes = map(float, line.split()[1:])
+                return Pass(seconds, used_s() - before, megabytes)
+            said.append(line)
+        raise RuntimeError(f"the application has ended:\n{''.join(said)}")
+
+    return ask
+
+
+def settle_anew(shop, ask, verb):
+    """Makes both databases forget the month first, which only a benchmark may do."""
+    admin = shop.database.admin
+    admin.query("TRUNCATE payout")
+    admin.query("DELETE FROM leasehold_job")
+    shop.place.database.query("DELETE FROM lease.lease WHERE kind = 'settlement'")
+    measured = ask(verb)
+    assert admin.value("SELECT count(*) FROM payout") == admin.value("SELECT count(*) FROM seller")
+    return measured
+
+
+def sellers_of(bench):
+    """There are ten sales for each of --contracts."""
+    return 10 * bench.sizes.contracts // SALES_OF_A_SELLER
+
+
+def jobs_of(bench, tree, row):
+    """The first round warms the processes up, and does not count."""
+    cases = {}
+    for label, framework, server in cases_of(bench):
+        with filled_shop(bench, framework, server, sellers_of(bench), tree) as shop:
+            programs = {"settle": start_program(shop), "settle_plainly": start_program(shop, **WITHOUT_LEASEHOLD)}
+            passes = {verb: [] for verb in programs}
+            for number in range(1 + bench.sizes.rounds):
+                for verb in in_turn(passes, number):
+                    passes[verb].append(settle_anew(shop, programs[verb], verb))
+        cases.setdefault(server, {})[label] = compare(passes["settle"][1:], passes["settle_plainly"][1:])
+        bench.tell(f"  {label}: {cases[server][label][1]}")
+    for server, found in cases.items():
+        yield worst(f"{row}_{server}_vs_none", found)
+
+
+def memory(bench):
+    cases = {}
+    for label, framework, server in cases_of(bench):
+        megabytes = []
+        for sellers in (sellers_of(bench) // 10, sellers_of(bench)):
+            with filled_shop(bench, framework, server, sellers) as shop:
+                megabytes.append(settle_anew(shop, start_program(shop), "settle").megabytes)
+        small, large = megabytes
+        cases[label] = large / small, f"{large:.0f} MB against {small:.0f}"
+    yield worst("example_memory_10x_vs_1x", cases)
+
+
+def start_slow_bank(shop):
+    """Returns a list that gets the time of each payment."""
+    times = []
+
+    class SlowHandler(BANK["Handler"]):
+        def answer(self, status, value):
+            if self.command == "POST":
+                times.append(time.monotonic())
+            time.sleep(BANK_S)
+            super().answer(status, value)
+
+        def log_message(self, *_):
+            pass
+
+    bank = shop.ending.enter_context(BANK["Bank"](0))
+    bank.RequestHandlerClass = SlowHandler
+    threading.Thread(target=bank.serve_forever, daemon=True).start()
+    shop.ending.callback(bank.shutdown)
+    shop.bank_url = f"http://127.0.0.1:{bank.server_port}"
+    return times
+
+
+def time_transfers(bench, framework, server):
+    count = sellers_of(bench) // 4
+    with filled_shop(bench, framework, server, count) as shop:
+        times, ask = start_slow_bank(shop), start_program(shop)
+        if framework == "django":
+            shop.launch("workers", shop.command("leasehold_workers"), shop.environment())
+        ask("settle")
+        ask("send")
+        shop.wait_for(lambda: len(times) == count, "all sellers are paid", 1200)
+        start_program(shop, **WITHOUT_LEASEHOLD)("send_plainly")
+    ours, plain = times[:count], times[count:]
+    our_rate, plain_rate = (len(series) / (series[-1] - series[0]) for series in (ours, plain))
+    peak = max(bisect.bisect_left(ours, at + 1) - number for number, at in enumerate(ours))
+    return plain_rate / our_rate, f"{our_rate:.0f} a second against {plain_rate:.0f}, and {peak} in the busiest second"
+
+
+def transfers(bench):
+    cases = {}
+    for label, framework, server in cases_of(bench):
+        cases[label] = time_transfers(bench, framework, server)
+        bench.tell(f"  {label}: {cases[label][1]}")
+    yield worst("example_transfers_vs_none", cases)
+
+
+PARTS = {
+    "example": lambda bench: jobs_of(bench, release.ROOT, "example"),
+    "example-watch": lambda bench: jobs_of(bench, release.source(release.VERSIONS["0.7.0"]), "watch"),
+    "example-transfers": transfers,
+    "example-memory": memory,
+}
