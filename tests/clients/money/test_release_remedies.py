@@ -151,10 +151,10 @@ def test_refused_transfers__are_not_sent_by_a_later_release(month):
     month.bank.fate = lambda _: "ok"
     month.redo({"by-hand": 1, "dismissed": 2, "listed": 30, "negative": 4})
     assert month.release() == "finished"
-    eventually(month.received, 60, every=0.2)
-    month.await_counts(sent=2, refused=2)
-    assert month.received() == {"negative": [4]}
-    month.follow(month.problems("transfer_refused", "/listed")[0], "retry")
+    month.await_counts(sent=1, refused=3)
+    assert month.received() == {}
+    for payee in ("/negative", "/listed"):
+        month.follow(month.problems("transfer_refused", payee)[0], "retry")
     month.await_counts(sent=3, refused=1)
     assert month.received() == {"negative": [4], "listed": [30]}
     assert sorted(month.app.query("SELECT amount FROM booked")) == [("1",), ("30",), ("4",)]
@@ -176,8 +176,7 @@ def test_payment_by_hand__is_recorded_only_for_a_transfer_that_nobody_sends(mont
         "leasectl: recorded 1 as paid elsewhere; the retry only books it, and no release sends it\n",
     )
     assert pay("cancelled")[0] == 1 and "is recorded as paid elsewhere already" in pay("cancelled")[1]
-    month.ctl("cancel", f"{month.kind}/{month.run}/cancelled", *WHO).check(0)
-    assert pay("cancelled")[0] == 1
+    assert "the transfer is paid" in month.ctl("cancel", f"{month.kind}/{month.run}/cancelled", *WHO).check(1).err
     month.payer.work(month.kind, "no")
     month.await_counts(sent=2, undecided=1)
     for payee, cause in {"error": "is undecided", "ok": "is sent", "cancelled": "is sent", "x": "no release"}.items():
