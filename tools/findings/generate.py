@@ -12,7 +12,8 @@ from typing import Any, NamedTuple
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 NOTICE = "Written by tools/findings/generate.py from findings/. Do not edit."
 GROUPS = {"problems": "Problems", "jobs": "Jobs", "money": "Money", "files": "Files", "checks": "Checks"}
-COMMAND_HOLES = ("run", "job", "safe_command", "who", "earlier_run", "job_name")  # as lease.run_choices passes them
+# In the order in which lease.run_choices passes them.
+COMMAND_HOLES = ("run", "job", "safe_command", "who", "earlier_run", "job_name", "despite")
 Entry = dict[str, Any]
 
 
@@ -137,7 +138,11 @@ def explanation_of(entry: Entry) -> str:
 def describe_choice(name: str) -> str:
     one = CHOICES[name]
     holes = dict(
-        zip(COMMAND_HOLES, ("RUN", "JOB", "", "--actor NAME --reason TEXT", "EARLIER_RUN", "JOB"), strict=True)
+        zip(
+            COMMAND_HOLES,
+            ("RUN", "JOB", "", "--actor NAME --reason TEXT", "EARLIER_RUN", "JOB", " --despite RELEASE"),
+            strict=True,
+        )
     )
     condition, command = unwrap(one["condition"]), one["command"].format(**holes)
     loss = f" (this destroys {unwrap(one['destroys'])})" if "destroys" in one else ""

@@ -1,6 +1,7 @@
 /* See pins.h. */
 #include "coordinator/cli/guard/pins.h"
 
+#include "coordinator/cli/appdb/transfer_record.h"
 #include "coordinator/cli/messages/word.h"
 
 #include <inttypes.h>
@@ -121,6 +122,15 @@ static bool revoke_run(struct pins_revoker *revoker, const char *run, int64_t fe
     }
 }
 
+/* A transfer has no pin, so stopping one needs no privilege on the guard. */
+static bool is_transfer(struct app_db *db, const char *name) {
+    struct transfer_record record = {0};
+    struct error unread;
+    bool is_due = transfer_record_read(db, name, &record, &unread) && record.due.size > 0;
+    transfer_record_release(&record);
+    return is_due;
+}
+
 void pins_revoke(struct pins_revoker *revoker, const char *kind, const char *name, int64_t fence) {
     const char *url = revoker->cli->options.app_database;
     if (url == NULL || revoker->has_no_guard || revoker->error.kind != ERROR_NONE)
@@ -130,7 +140,7 @@ void pins_revoke(struct pins_revoker *revoker, const char *kind, const char *nam
     buf_appendf(&run, "%s/%s", kind, name);
     bool is_open = revoker->db != NULL || app_db_open(url, CLI_QUERY_MS, &revoker->db, &error);
     if (!is_open || !revoke_run(revoker, buf_text(&run), fence, &error)) {
-        revoker->has_no_guard = is_open && lacks_guard(&error);
+        revoker->has_no_guard = is_open && (lacks_guard(&error) || is_transfer(revoker->db, name));
         (void)error_prefix(&error, "the pin of %s was not revoked, so its holder may still commit", buf_text(&run));
         if (!revoker->has_no_guard)
             revoker->error = error;

@@ -170,8 +170,8 @@ static void print(const struct restore *restore) {
     if (restore->transfers.count > 0)
         cli_note(cli,
                  "%zu transfers have their records back. A Sender asks the bank about each that may be paid, or lists "
-                 "it as undecided. Those of a period that the dump has not released follow with its release. Let the "
-                 "bank repeat its notices of returns since the dump",
+                 "it as undecided. Those of a period that the dump has not released follow with its release. "
+                 "Afterwards, record each return since the dump with 'leasectl transfer resolve --returned'",
                  restore->transfers.count);
     else if (counts[NO_ROW] > 0)
         cli_note(

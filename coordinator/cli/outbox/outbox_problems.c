@@ -87,7 +87,8 @@ static void report_withdrawn(void *context, const struct app_row *row) {
                                   .choices = {{"to list their keys", buf_text(&list), NULL}}};
     if (search->has_transfers) {
         buf_appendf(&cause,
-                    "cancelled transfers (%s) are not paid. Before you pay one by other means, record that with "
+                    "cancelled transfers (%s) are not paid; 'leasectl retry' sends one. Before you pay one by other "
+                    "means, record that with "
                     "'leasectl transfer resolve --paid-elsewhere'",
                     row->values[0]);
         problem.choices[1] = (struct choice){

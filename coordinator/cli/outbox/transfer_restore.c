@@ -73,7 +73,7 @@ static bool needs_operator(const struct transfer *transfer) {
 
 static const char *describe_loss(const struct transfer *transfer) {
     if (would_send_old_amount(transfer))
-        return "a restore has undone a redo that changed its amount: redo the period before you retry it";
+        return "a restore has undone a redo that changed its amount: retry it once you have repeated that redo";
     if (!copy_is(transfer, STATE, "begun") || !copy_is(transfer, AMOUNT, "0"))
         return LOST;
     return copy_is(transfer, IS_PAID_ELSEWHERE, "1") ? LOST ", and the amount that was paid by other means is unknown"

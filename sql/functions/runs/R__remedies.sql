@@ -10,10 +10,13 @@ DECLARE
   v_earlier constant text := CASE WHEN 'redo_earlier' = ANY (p_remedy) THEN (
     SELECT lease.shell_word(p_kind || '/' || f.after || substr(p_lease, length(p_job) + 1))
       FROM lease.follower f WHERE f.job = p_job AND f.kind = p_kind) END;
+  v_despite constant text := CASE WHEN 'same_money' = ANY (p_remedy) THEN (
+    SELECT ' --despite ' || lease.shell_word(string_agg(f.job, ',' ORDER BY f.job))
+      FROM lease.follower f WHERE f.after = p_job AND f.kind = p_kind) END;
 BEGIN
   RETURN (
     SELECT jsonb_agg(lease.choice(c.condition, format(c.command, v_run, v_job, p_command, '--actor NAME --reason TEXT', v_earlier,
-                                                      lease.shell_word(p_job)), c.destroys) -> 0
+                                                      lease.shell_word(p_job), v_despite), c.destroys) -> 0
                      ORDER BY array_position(p_remedy, c.name))
       FROM lease.choice_types c
      WHERE c.name = ANY (p_remedy));

@@ -49,7 +49,7 @@ def check(request, postgres, kafka, build, folder):
         print(summary)
         if not failures:
             return
-        if len(failures[0][0]) > SHORT_ENOUGH and len(month.histories) > 1 and "NO_SHRINK" not in os.environ:
+        if len(failures[0][0]) > SHORT_ENOUGH and len(month.histories) > 1:
             failures = live_through(history.shortenings(month, failures[0][0]), stack) or failures
         shortest, rule, _ = failures[0]
         pytest.fail(f"{summary}. {rule}\nLEASE_TEST_HISTORY='{stack}: {month.describe(shortest)}'", pytrace=False)

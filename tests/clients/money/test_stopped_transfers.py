@@ -32,6 +32,18 @@ def test_cancelled_transfer_that_is_paid_by_hand__leaves_no_problem(month):
     assert (month.problems("outbox_withdrawn"), month.received()) == ([], {"ok": [2]})
 
 
+def test_cancel__needs_no_privilege_on_the_guard(month):
+    if not month.app.is_mysql:
+        pytest.skip("only MySQL refuses the call of a routine that does not exist as a lack of privileges")
+    released_without_a_worker(month, {"ann": 1})
+    login = f"reader_{month.tag}"
+    month.app.query(f"CREATE USER {login} IDENTIFIED BY 'secret'")
+    month.app.query(f"GRANT SELECT ON {month.app.database.name}.* TO {login}")
+    url = month.app.database.url(login, "secret")
+    month.ctl("cancel", f"{month.kind}/{month.run}/ann", "--app-database", url, *WHO).check(0)
+    month.await_counts(dropped=1)
+
+
 @pytest.mark.parametrize("word", ["--requeue", "--discard"])
 def test_cancelled_transfers__are_sent_or_dropped_as_their_remedy_says(month, word):
     released_without_a_worker(month, {"stopped": 1, "retried": 2, "ok": 3})

@@ -1,8 +1,8 @@
 SELECT kind || '/' || lease AS subject, since,
        format('the payee was paid before the period was redone, and is now due another amount or currency; '
-              'for what to book, run leasectl transfer ls %s --app-database URL', item) AS cause,
+              'for both, and for what you have booked before, run leasectl transfer ls %s --app-database URL', item) AS cause,
        'leasectl show ' || item AS command,
-       lease.choice('once your corrections in later periods add up to the difference in its detail',
+       lease.choice('once your corrections in later periods add up to the difference of the amounts in its detail',
                     format('leasectl dismiss %s --actor NAME --reason TEXT', item)) AS choices
   FROM lease.dead_transfers, lease.shell_word(kind || '/' || lease) AS item
  WHERE code = 'differs' ORDER BY since

@@ -71,6 +71,8 @@ class Sending:
         self._release_note: Json = {}
         self._failure = say.HELD_WHILE_OPEN()
         """Why the item is put off, without the user's text."""
+        self._raised: str | None = None
+        """Which of the user's functions has failed, and where."""
 
     def run(self) -> Json | None:
         self._item._ending_fields = {}
@@ -231,11 +233,11 @@ class Sending:
     def _fail(self, step: Step, answer: Answer, error: Exception) -> Step:
         """The error's text may have an account number, so only the application's database gets it."""
         place, name = traceback.extract_tb(error.__traceback__)[-1], type(error).__name__
+        self._raised = f"{step.then.value} raised {name} at {place.filename}:{place.lineno}"
         self._failure = (
             say.RECEIPT_UNUSABLE(step.then.value, error.args[0])
             if isinstance(error, _UnusableReceipt)
-            else f"{step.then.value} raised {name} at {place.filename}:{place.lineno}; "
-            "until the next attempt, its record has the message"
+            else f"{self._raised}; until the next attempt, its record has the message"
         )
         detail = self._failure if isinstance(error, _UnusableReceipt) else _detail_of(error)
         return decision.after(step, self._facts, answer, detail)
@@ -273,6 +275,8 @@ class Sending:
 
     def _write(self, driver: Any, row: Row | None) -> None:
         if row and not Transfers(driver, self._run).write(self._key, self._stored, row, self._is_outdated):
+            if self._raised:  # A hook or a lost reply can fail a transaction after its commit.
+                raise LeaseError(f"it has changed although {self._raised}")
             raise LeaseError(f"another has changed the record of {self._item.name}")
         self._stored = row
 

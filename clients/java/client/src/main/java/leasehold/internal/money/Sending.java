@@ -88,6 +88,8 @@ public final class Sending {
     private boolean isHolding;
     /** Why the item is put off, without the user's text. */
     private String failure = Say.HELD_WHILE_OPEN.of();
+    /** Which of the user's functions has failed and where, or null. */
+    private String raised;
 
     public Sending(Item item, History history, TransferTables tables, Options options) {
         this.item = item;
@@ -317,8 +319,8 @@ public final class Sending {
     /** The error's text may have an account number, so only the application's database gets it. */
     private Step fail(Answer answer, Exception error) {
         String place = error.getStackTrace().length == 0 ? "" : " at " + error.getStackTrace()[0];
-        failure = step.call().name().toLowerCase(Locale.ROOT) + " raised " + error.getClass().getSimpleName() + place
-                + "; until the next attempt, its record has the message";
+        raised = step.call().name().toLowerCase(Locale.ROOT) + " raised " + error.getClass().getSimpleName() + place;
+        failure = raised + "; until the next attempt, its record has the message";
         Step next = decision.after(step, answer, detailOf(error));
         if (error instanceof InterruptedException) { // whose flag would keep a pool from lending a connection
             history.transact(item, open -> write(open.connection(), next.row()));
@@ -340,6 +342,9 @@ public final class Sending {
 
     private void write(Connection connection, TransferRow next) throws SQLException {
         if (!tables.write(connection, history.run(), key, stored, next, isOutdated)) {
+            if (raised != null) { // A hook or a lost reply can fail a transaction after its commit.
+                throw new LeaseException("it has changed although " + raised);
+            }
             throw new LeaseException("another has changed the record of " + item.name());
         }
         stored = next;
