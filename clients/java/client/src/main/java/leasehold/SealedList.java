@@ -2,6 +2,7 @@ package leasehold;
 
 import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
+import java.util.AbstractList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -20,13 +21,8 @@ import leasehold.internal.text.Say;
  * @param seal store it with the approval
  * @param payments all that the period owes, paid or not. The totals, the payees and the file are those of these
  * @param negatives the negative amounts, which are never sent. Their payees owe you money
- * @param preview what is paid already, and what would still leave. Null unless a release has begun the period
- * @param doubts why the amounts may be wrong. Nothing is sent until an operator dismisses them, and they stay here
- *        afterwards
- * @param warnings what else the approver should know, such as that chunks were not compared. They stop no release
  */
-public record SealedList(String period, String seal, List<Payment> payments, List<Payment> negatives,
-        @Nullable ReleasePreview preview, List<String> doubts, List<String> warnings) {
+public record SealedList(String period, String seal, List<Payment> payments, List<Payment> negatives) {
     /** What a spreadsheet leaves alone: a short number, or a text that begins with a letter and is no date or truth. */
     private static final Pattern PLAIN = Pattern.compile("(?isU)|[1-9][0-9]{0,10}|(?!(true|false"
             + "|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\\W*\\d.*)$)\\p{L}.*");
@@ -34,22 +30,53 @@ public record SealedList(String period, String seal, List<Payment> payments, Lis
     /** The currency is null if the seal names none. */
     public record Payment(String reference, String payee, BigDecimal amount, @Nullable String currency) {}
 
-    /** The list of a period without doubts or warnings, which no release has begun. */
-    public SealedList(String period, String seal, List<Payment> payments, List<Payment> negatives) {
-        this(period, seal, payments, negatives, null, List.of(), List.of());
+    /**
+     * The payments also carry what is not sealed. A further component would break the record patterns of released
+     * programs, and would make a list differ from the approved one while its transfers are sent.
+     */
+    private static final class ReviewedPayments extends AbstractList<Payment> {
+        private final List<Payment> payments;
+        private final @Nullable ReleasePreview preview;
+        private final List<String> doubts;
+        private final List<String> warnings;
+
+        ReviewedPayments(List<Payment> payments, @Nullable ReleasePreview preview, List<String> doubts,
+                List<String> warnings) {
+            this.payments = payments;
+            this.preview = preview;
+            this.doubts = doubts;
+            this.warnings = warnings;
+        }
+
+        @Override
+        public Payment get(int index) {
+            return payments.get(index);
+        }
+
+        @Override
+        public int size() {
+            return payments.size();
+        }
     }
 
-    /** Compares only what is sealed, so that a list stays equal to the approved one while its transfers are sent. */
-    @Override
-    public boolean equals(@Nullable Object other) {
-        return other instanceof SealedList list && Objects.equals(period, list.period)
-                && Objects.equals(seal, list.seal) && Objects.equals(payments, list.payments)
-                && Objects.equals(negatives, list.negatives);
+    public SealedList(String period, String seal, List<Payment> payments, List<Payment> negatives,
+            @Nullable ReleasePreview preview, List<String> doubts, List<String> warnings) {
+        this(period, seal, new ReviewedPayments(payments, preview, doubts, warnings), negatives);
     }
 
-    @Override
-    public int hashCode() {
-        return Objects.hash(period, seal, payments, negatives);
+    /** What is paid already, and what would still leave. It is null unless a release has begun the period. */
+    public @Nullable ReleasePreview preview() {
+        return payments instanceof ReviewedPayments reviewed ? reviewed.preview : null;
+    }
+
+    /** Why the amounts may be wrong. Nothing is sent until an operator dismisses them. They stay here afterwards. */
+    public List<String> doubts() {
+        return payments instanceof ReviewedPayments reviewed ? reviewed.doubts : List.of();
+    }
+
+    /** What else the approver should know, such as that chunks were not compared. They stop no release. */
+    public List<String> warnings() {
+        return payments instanceof ReviewedPayments reviewed ? reviewed.warnings : List.of();
     }
 
     public long payees() {
