@@ -276,7 +276,7 @@ class Sending:
     def _write(self, driver: Any, row: Row | None) -> None:
         if row and not Transfers(driver, self._run).write(self._key, self._stored, row, self._is_outdated):
             if self._raised:  # A hook or a lost reply can fail a transaction after its commit.
-                raise LeaseError(f"it has changed although {self._raised}")
+                raise LeaseError(f"{self._raised}, perhaps in a hook after its commit; the next attempt goes on")
             raise LeaseError(f"another has changed the record of {self._item.name}")
         self._stored = row
 

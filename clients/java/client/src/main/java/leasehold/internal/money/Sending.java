@@ -343,7 +343,7 @@ public final class Sending {
     private void write(Connection connection, TransferRow next) throws SQLException {
         if (!tables.write(connection, history.run(), key, stored, next, isOutdated)) {
             if (raised != null) { // A hook or a lost reply can fail a transaction after its commit.
-                throw new LeaseException("it has changed although " + raised);
+                throw new LeaseException(raised + ", perhaps in a hook after its commit; the next attempt goes on");
             }
             throw new LeaseException("another has changed the record of " + item.name());
         }
