@@ -150,8 +150,9 @@ CREATE OR REPLACE VIEW lease.run_problems AS
   SELECT 'doubted', h.kind, h.lease, h.job, h.changed_at, NULL, NULL,
          'it has finished, but no money is released, because ' || lease.without_finding(d.doubt),
          'leasectl jobs ' || lease.shell_word(h.kind || '/' || h.job),
-         CASE WHEN m.remedy = '{}' THEN '{writes_confirmed}'
-              WHEN lease.finding_in(d.doubt) IN ('redo_overpays', 'redo_pays_carried') THEN '{same_money,other_money}'
+         CASE WHEN lease.finding_in(d.doubt) IN ('redo_overpays', 'redo_pays_carried')
+                THEN CASE WHEN m.remedy = '{}' THEN '{other_money}' ELSE '{same_money,other_money}' END
+              WHEN m.remedy = '{}' THEN '{writes_confirmed}'
               ELSE '{amounts_right,redo}' END, lease.finding_in(d.doubt)
     FROM lease.period_history h, LATERAL (SELECT ARRAY(SELECT jsonb_array_elements_text(h.result -> 'doubts'))) a (doubts),
          lease.remedy_of(NULL, '{redo}', a.doubts, false) m (remedy), unnest(a.doubts[:10]) d (doubt)

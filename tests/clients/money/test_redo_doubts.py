@@ -27,9 +27,10 @@ def test_merged_seller__is_paid_again_only_after_a_dismissal(month):
     assert month.release() == "not_ready"
     (doubt,) = listed(month, "doubted", "redo_overpays")
     assert "would send 5000 to '9', although it has paid too much already: 5000 to '7'" in doubt["cause"]
-    assert "paid twice" in doubt["choices"][1]["condition"]
-    month.follow(doubt, "--despite")
-    assert month.compute() == "finished"
+    assert "paid twice" in doubt["choices"][-1]["condition"]
+    if not month.is_blind:  # A server that hides a job's tables is advised no further redo.
+        month.follow(doubt, "--despite")
+        assert month.compute() == "finished"
     month.follow(doubt, "--doubts")
     assert month.release() == "finished"
     month.await_counts(sent=1, differs=2)
