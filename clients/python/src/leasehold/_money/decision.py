@@ -176,7 +176,8 @@ def booked(step: Step, facts: Facts) -> Row:
 def _as_remembered(row: Row, remembered: Remembered) -> Row:
     """After a restore, the record catches up with a payment of which only the coordinator has the amount and key."""
     if remembered.payment != row.payment:
-        return row
+        # A new installation does not know when the payment began, so a lookup that finds nothing is no proof.
+        return row._replace(sends=SENDS_MAX) if row.state is State.BEGUN else row
     unknown_amount = "0" if row.state is State.BEGUN else row.amount
     return row._replace(amount=remembered.amount or unknown_amount, key_number=remembered.key_number)
 

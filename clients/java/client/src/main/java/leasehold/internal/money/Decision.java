@@ -23,7 +23,7 @@ record Decision(String due, String currency, boolean isInOutbox, boolean isRetry
         Long now, List<Notice> notices, String paidOtherwise, Remembered remembered) {
     static final Step ENQUEUE_AGAIN = end(null, TransferState.WAITING);
     /** Under one key, with an unknown result. With the delays, that takes an hour and a half. */
-    private static final int SENDS_MAX = 25;
+    static final int SENDS_MAX = 25;
 
     enum Call { HOLD, FIND, SEND, RECORD, RETURNED }
 

@@ -34,7 +34,8 @@ record Remembered(JsonNode fields) {
     /** After a restore, the record catches up with a payment of which only the coordinator has the amount and key. */
     TransferRow complete(TransferRow row) {
         if (fields.path("payment").asInt() != row.payment()) {
-            return row;
+            // A new installation does not know when the payment began, so a lookup that finds nothing is no proof.
+            return row.state() == TransferState.BEGUN ? row.counted(0, Decision.SENDS_MAX, 0) : row;
         }
         String unknownAmount = row.state() == TransferState.BEGUN ? "0" : row.amount();
         return row.owing(fields.path("amount").asText(unknownAmount), row.currency())
