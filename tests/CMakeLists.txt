@@ -1,3 +1,9 @@
+# After a plain build, ctest runs the unit tests, which need nothing more.
+if(NOT LEASE_SYSTEM_TESTS)
+  add_subdirectory(unit)
+  return()
+endif()
+
 # A folder has a CMakeLists.txt of its own if it builds programs or adds tests in its own way.
 file(GLOB_RECURSE parts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/CMakeLists.txt)
 list(REMOVE_ITEM parts CMakeLists.txt)

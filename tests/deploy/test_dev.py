@@ -4,6 +4,7 @@ fetch of the Kafka jars that was cut off is repeated."""
 import glob
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -231,3 +232,9 @@ def test_help__names_every_command(tmp_path):
     assert said.returncode == 0
     for command in ("demo", "test", "up", "bench", "build"):
         assert f"./dev {command}" in said.stdout
+
+
+def test_plain_cmake__gives_ctest_only_the_unit_tests(tmp_path):
+    subprocess.run(["cmake", "-S", ROOT, "-B", tmp_path, "-G", "Ninja"], check=True, timeout=120)
+    listed = subprocess.check_output(["ctest", "--test-dir", tmp_path, "-N"], text=True, timeout=120)
+    assert set(re.findall(r"Test +#\d+: (\w+)", listed)) == {"unit"}

@@ -92,6 +92,7 @@ def benchmark_build(commit: str = LATEST) -> Path:
                 "Ninja",
                 "-DCMAKE_BUILD_TYPE=RelWithDebInfo",
                 "-DCMAKE_C_FLAGS=-w",
+                "-DLEASE_SYSTEM_TESTS=ON",
             ]
         )
         targets = ("lease-coordinator", "leasectl", "lease-bench", "bench-worker")

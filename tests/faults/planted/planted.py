@@ -92,7 +92,9 @@ def plant(patterns):
     if not chosen:
         sys.exit(f"no fault of {HERE.relative_to(ROOT)} matches {' or '.join(patterns)}")
     update_copy()
-    require("cmake", "-S", COPY, "-B", COPY / "build", "-G", "Ninja", "-DLEASE_CRASH_POINTS=ON", "-DLEASE_TESTS=ON")
+    require(
+        "cmake", "-S", COPY, "-B", COPY / "build", "-G", "Ninja", "-DLEASE_CRASH_POINTS=ON", "-DLEASE_SYSTEM_TESTS=ON"
+    )
     print(f"running the tests of {len(chosen)} faults without any, because a failure proves nothing otherwise")
     status, said = try_in_copy(sorted({one.test for one in chosen}))
     if status != PASSED:
