@@ -46,8 +46,6 @@ def follow_in_spring(shop):
     rewrite(code / "Sellers.java", r"(?=import)", "".join(f"import {name}.*;" for name in JAVA_IMPORTS.split()))
     rewrite(code / "Royalties.java", r"watch =.*?(?=output =)", block("spring-watch"))
     rewrite(code / "Royalties.java", r"job.inChunks.*?(?=job.check)", block("spring-loop"))
-    sellers = "@org.springframework.beans.factory.annotation.Autowired Sellers sellers;"
-    rewrite(code / "Royalties.java", r"(?=private final)", sellers)
     for schema in (shop.source / "schema").iterdir():
         sale = re.search(r"CREATE TABLE sale \((.*?;)", schema.read_text(), re.S)[1]
         columns = ", ".join(f"ADD {name} decimal(15, 2) NOT NULL DEFAULT 0" for name in ("adjustment", "carried"))

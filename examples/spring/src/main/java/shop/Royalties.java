@@ -13,10 +13,12 @@ import org.springframework.stereotype.Component;
 
 @Component
 class Royalties {
+    private final Sellers sellers;
     private final Sales sales;
     private final Payouts payouts;
 
-    Royalties(Sales sales, Payouts payouts) {
+    Royalties(Sellers sellers, Sales sales, Payouts payouts) {
+        this.sellers = sellers;
         this.sales = sales;
         this.payouts = payouts;
     }
@@ -41,11 +43,11 @@ class Royalties {
         Instant start = job.start().toInstant();
         Instant end = job.end().toInstant();
         job.inChunks(0L, after -> { // each call is one transaction; null ends the loop
-            List<Earnings> page = sales.earnings(after, start, end, Limit.of(500));
-            for (Earnings earnings : page) {
+            List<Long> page = sellers.idsAfter(after, Limit.of(500));
+            for (Earnings earnings : sales.earnings(page, start, end)) {
                 payouts.save(new Payout(job.period(), earnings));
             }
-            return page.isEmpty() ? null : page.get(page.size() - 1).sellerId();
+            return page.isEmpty() ? null : page.get(page.size() - 1);
         });
         job.check("the payouts cover all sales",
                 () -> payouts.revenue(job.period()).compareTo(sales.revenue(start, end)) == 0);

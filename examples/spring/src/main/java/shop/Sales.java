@@ -3,7 +3,6 @@ package shop;
 import java.math.BigDecimal;
 import java.time.Instant;
 import java.util.List;
-import org.springframework.data.domain.Limit;
 import org.springframework.data.jpa.repository.JpaRepository;
 import org.springframework.data.jpa.repository.Query;
 
@@ -11,9 +10,9 @@ interface Sales extends JpaRepository<Sale, Long> {
     @Query("""
             SELECT new shop.Earnings(seller.id, seller.rate, SUM(sale.amount))
             FROM Sale sale JOIN sale.seller seller
-            WHERE seller.id > :after AND sale.bookedAt >= :start AND sale.bookedAt < :end
+            WHERE seller.id IN :sellers AND sale.bookedAt >= :start AND sale.bookedAt < :end
             GROUP BY seller.id, seller.rate ORDER BY seller.id""")
-    List<Earnings> earnings(long after, Instant start, Instant end, Limit limit);
+    List<Earnings> earnings(List<Long> sellers, Instant start, Instant end);
 
     @Query("SELECT COALESCE(SUM(amount), 0) FROM Sale WHERE bookedAt >= :start AND bookedAt < :end")
     BigDecimal revenue(Instant start, Instant end);
