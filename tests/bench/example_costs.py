@@ -19,6 +19,7 @@ from rounds import cpu_s, in_turn
 
 SALES_OF_A_SELLER = 50
 BANK_S = 0.05
+WARM_UP_FACTOR = 8
 BANK = runpy.run_path(str(release.ROOT / "examples/bank.py"))
 WITHOUT_LEASEHOLD = {"SPRING_AUTOCONFIGURE_EXCLUDE": "leasehold.spring.LeaseholdAutoConfiguration"}
 
@@ -155,7 +156,7 @@ def start_slow_bank(shop):
 
 
 def time_transfers(bench, framework, server):
-    count = sellers_of(bench) // 4
+    count = sellers_of(bench) // 10
     with filled_shop(bench, framework, server, count) as shop:
         times, ask = start_slow_bank(shop), start_program(shop)
         if framework == "django":
@@ -170,7 +171,16 @@ def time_transfers(bench, framework, server):
     return plain_rate / our_rate, f"{our_rate:.0f} a second against {plain_rate:.0f}, and {peak} in the busiest second"
 
 
+def warm_broker(bench):
+    """A new broker spends half a core on compiling itself, which only our side would pay for."""
+    with contextlib.closing(bench.place()) as place:
+        place.make_topics(("bench.one", "bench.two"), 12)
+        place.coordinator().start()
+        bench.run(place, "latency", "warm-up", rounds=WARM_UP_FACTOR * bench.sizes.pings)
+
+
 def transfers(bench):
+    warm_broker(bench)
     cases = {}
     for label, framework, server in cases_of(bench):
         cases[label] = time_transfers(bench, framework, server)

@@ -241,7 +241,8 @@ class Worker:
         for item, deadline in self._begin_by.items():
             if now > deadline:
                 self._give_back(item)
-        done = self._take_done(now)
+        ahead = self._lookahead.size(self._demand.waited_at, now) if self._lookahead else 0
+        done = self._take_done(ahead, now)
         for item in done:
             if self._lookahead and item._is("finish"):
                 self._lookahead.note_finish(now)
@@ -252,21 +253,24 @@ class Worker:
             item._attempt.enter(Phase.REPORTING)
         self._report(done)
         self._replace_hung_threads()
-        if not self._is_draining:
-            self._demand.keep_open(self._room(now), now)
+        waits_for_endings = ahead > 0 and not done  # One claim then replaces them all.
+        if not (self._is_draining or waits_for_endings):
+            self._demand.keep_open(self._room(ahead), now)
 
-    def _room(self, now: float) -> int:
+    def _room(self, ahead: int) -> int:
         """A worker that looks ahead also replaces an item without waiting for the answer to its ending."""
         room = self._credit - self._busy
-        if self._lookahead and (ahead := self._lookahead.size(self._demand.waited_at, now)):
+        if ahead:
             reported = sum(item._attempt.phase is Phase.REPORTING for item in self._in_hand)
             room += ahead + min(reported, ahead)
         return room
 
-    def _take_done(self, now: float) -> list[Item]:
+    def _take_done(self, ahead: int, now: float) -> list[Item]:
         """While the threads have work, endings gather, because the brokers' cost is mostly for each message."""
-        count, has_work = self._done.qsize(), not (self._is_draining or self._ready.empty())
-        if has_work and count < (self._credit - self._concurrency) // 3 and now - self._reported_at < GATHER_S:
+        count = self._done.qsize()
+        has_work = not self._is_draining and (ahead > 0 or not self._ready.empty())
+        spare = self._credit - self._concurrency + ahead
+        if has_work and count < spare // 3 and now - self._reported_at < GATHER_S:
             return []
         self._reported_at = now
         return [self._done.get() for _ in range(count)]

@@ -2,6 +2,7 @@
 
 from collections import deque
 
+AHEAD_PER_THREAD = 2
 RECENT_S = 0.25  # several times as long as a claim takes
 STEADY_S = 1.5  # longer than the second over which a kind's rate is counted
 WAIT_MAX_S = 0.5
@@ -12,7 +13,7 @@ class Lookahead:
     """Used under the link's lock."""
 
     def __init__(self, threads: int) -> None:
-        self._finished_at: deque[float] = deque(maxlen=threads)
+        self._finished_at: deque[float] = deque(maxlen=AHEAD_PER_THREAD * threads)
         self._flowing_since = 0.0
 
     def note_finish(self, now: float) -> None:

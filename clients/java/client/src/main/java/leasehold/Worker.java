@@ -204,13 +204,8 @@ public final class Worker implements AutoCloseable {
                 giveBack(item);
             }
         });
-        List<Item> items = new ArrayList<>();
-        // While the threads have work, endings gather, because each message costs the brokers as much as many endings.
-        if (isDraining || threads.getQueue().isEmpty() || done.size() >= (credit - concurrency) / 3
-                || now - reportedAt >= GATHER_MS) {
-            done.drainTo(items);
-            reportedAt = now;
-        }
+        int ahead = lookahead == null ? 0 : lookahead.size(demand.waitedAt(), now);
+        List<Item> items = takeDone(ahead, now);
         for (Item item : items) {
             if (lookahead != null && item.is("finish")) {
                 lookahead.noteFinish(now);
@@ -222,15 +217,27 @@ public final class Worker implements AutoCloseable {
         }
         report(items, now);
         replaceHungThreads(now);
-        if (!isDraining) {
-            demand.keepOpen(room(now), now);
+        boolean waitsForEndings = ahead > 0 && items.isEmpty(); // One claim then replaces them all.
+        if (!isDraining && !waitsForEndings) {
+            demand.keepOpen(room(ahead), now);
         }
     }
 
+    /** While the threads have work, endings gather, because each message costs the brokers as much as many endings. */
+    private List<Item> takeDone(int ahead, long now) {
+        boolean hasWork = !isDraining && (ahead > 0 || !threads.getQueue().isEmpty());
+        int spare = credit - concurrency + ahead;
+        List<Item> items = new ArrayList<>();
+        if (!hasWork || done.size() >= spare / 3 || now - reportedAt >= GATHER_MS) {
+            done.drainTo(items);
+            reportedAt = now;
+        }
+        return items;
+    }
+
     /** A worker that looks ahead also replaces an item without waiting for the answer to its ending. */
-    private int room(long now) {
+    private int room(int ahead) {
         int room = credit - busy();
-        int ahead = lookahead == null ? 0 : lookahead.size(demand.waitedAt(), now);
         if (ahead > 0) {
             long reported = inHand.stream().filter(item -> item.attempt.hasReached(Attempt.Phase.REPORTING)).count();
             room += ahead + (int) Math.min(reported, ahead);

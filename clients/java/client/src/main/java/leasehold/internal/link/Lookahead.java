@@ -10,6 +10,7 @@ import java.util.Deque;
 public final class Lookahead {
     /** A transfer that has found no thread for this long is given back, because its kind may have been paused. */
     public static final long WAIT_MAX_MS = 500;
+    private static final int AHEAD_PER_THREAD = 2;
     private static final long RECENT_MS = 250; // several times as long as a claim takes
     private static final long STEADY_MS = 1500; // longer than the second over which a kind's rate is counted
 
@@ -26,7 +27,7 @@ public final class Lookahead {
             flowingSince = now;
         }
         finishedAt.addLast(now);
-        if (finishedAt.size() > threads) {
+        if (finishedAt.size() > AHEAD_PER_THREAD * threads) {
             finishedAt.removeFirst();
         }
     }
