@@ -78,8 +78,16 @@ def old_of_rows(rows: Iterable[Sequence[Any]]) -> bytes:
 def _sum(rows: Iterable[Sequence[Any]], null: bytes, prefix: Callable[[int], bytes]) -> tuple[int, int]:
     count = total = 0
     for row in rows:
-        encoded = b"".join(null if value is None else prefix(len(data := _bytes(value))) + data for value in row)
-        count, total = count + 1, total + int.from_bytes(hashlib.sha256(encoded).digest(), "big")
+        encoded = b""
+        for value in row:
+            if value is None:
+                encoded += null
+                continue
+            # Nearly all values are text, and a call for each would take longer than the hashing.
+            data = value.encode("utf-8", "surrogatepass") if type(value) is str else _bytes(value)
+            encoded += prefix(len(data)) + data
+        count += 1
+        total += int.from_bytes(hashlib.sha256(encoded).digest(), "big")
     return count, total % 2**256
 
 
