@@ -13,7 +13,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 NOTICE = "Written by tools/findings/generate.py from findings/. Do not edit."
 GROUPS = {"problems": "Problems", "jobs": "Jobs", "money": "Money", "files": "Files", "checks": "Checks"}
 # In the order in which lease.run_choices passes them.
-COMMAND_HOLES = ("run", "job", "safe_command", "who", "earlier_run", "job_name", "despite")
+COMMAND_HOLES = ("run", "job", "safe_command", "who", "earlier_run", "despite")
 Entry = dict[str, Any]
 
 
@@ -131,8 +131,13 @@ RESET ROLE;
 
 
 def explanation_of(entry: Entry) -> str:
-    meaning = unwrap(entry.get("meaning", ""))
-    return f"What `leasectl stuck` has found: {meaning}.\n\n" * bool(meaning) + str(entry["explanation"])
+    """A problem's begins with its meaning, which says more exactly what its title says."""
+    if "meaning" not in entry:
+        return str(entry["explanation"])
+    meaning = unwrap(entry["meaning"])
+    if not meaning.startswith("lease."):
+        meaning = meaning[0].upper() + meaning[1:]
+    return f"{meaning}. {entry['explanation']}"
 
 
 def describe_choice(name: str) -> str:
@@ -140,7 +145,7 @@ def describe_choice(name: str) -> str:
     holes = dict(
         zip(
             COMMAND_HOLES,
-            ("RUN", "JOB", "", "--actor NAME --reason TEXT", "EARLIER_RUN", "JOB", " --despite RELEASE"),
+            ("RUN", "JOB", "", "--actor NAME --reason TEXT", "EARLIER_RUN", " [--despite JOBS]"),
             strict=True,
         )
     )
@@ -160,7 +165,7 @@ def write_entry(code: str, one: Entry) -> str:
     facts += [f"See [{one['see'].partition('#')[0].partition('/')[2]}](../{one['see']})."] if "see" in one else []
     parts = [
         f"### {code}",
-        f"{one['title']}. {explanation_of(one)}",
+        explanation_of(one) if "meaning" in one else f"{one['title']}. {explanation_of(one)}",
         "\n".join(map(describe_choice, one.get("choices", ()))),
     ]
     return "\n\n".join(filter(None, [*parts, " ".join(facts)]))

@@ -7,18 +7,33 @@ LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp A
 DECLARE
   v_run constant text := lease.shell_word(p_kind || '/' || p_lease);
   v_job constant text := lease.shell_word(p_kind || '/' || coalesce(p_job, p_lease));
-  v_earlier constant text := CASE WHEN 'redo_earlier' = ANY (p_remedy) THEN (
-    SELECT lease.shell_word(p_kind || '/' || f.after || substr(p_lease, length(p_job) + 1))
-      FROM lease.follower f WHERE f.job = p_job AND f.kind = p_kind) END;
-  v_despite constant text := CASE WHEN 'same_money' = ANY (p_remedy) THEN (
-    SELECT ' --despite ' || lease.shell_word(string_agg(f.job, ',' ORDER BY f.job))
-      FROM lease.follower f WHERE f.after = p_job AND f.kind = p_kind) END;
+  v_period constant text := substr(p_lease, length(p_job) + 1);
+  v_redone_job text := p_job;
+  v_followers text;
 BEGIN
+  IF 'redo_earlier' = ANY (p_remedy) THEN
+    SELECT f.after INTO v_redone_job FROM lease.follower f WHERE f.job = p_job AND f.kind = p_kind;
+  END IF;
+  -- leasectl start-over refuses a period that other jobs have used, unless the command names them.
+  SELECT string_agg(f.job, ',' ORDER BY f.job) INTO v_followers
+    FROM lease.follower f
+    LEFT JOIN lease.lease l ON l.lease = f.job || v_period AND l.kind = f.kind
+    LEFT JOIN lease.period_history h ON h.lease = f.job || v_period AND h.kind = f.kind
+   WHERE f.after = v_redone_job AND f.kind = p_kind
+     AND (f.job = p_job OR 'same_money' = ANY (p_remedy) OR h.state = 'finished' OR l.state IN ('held', 'finished')
+          OR (l.health).commit_generation IS NOT NULL OR (l.health).failures > 0);
   RETURN (
-    SELECT jsonb_agg(lease.choice(c.condition, format(c.command, v_run, v_job, p_command, '--actor NAME --reason TEXT', v_earlier,
-                                                      lease.shell_word(p_job), v_despite), c.destroys) -> 0
+    SELECT jsonb_agg(lease.choice(concat(c.condition, w.warning),
+                                  format(c.command, v_run, v_job, p_command, '--actor NAME --reason TEXT',
+                                         lease.shell_word(p_kind || '/' || v_redone_job || v_period),
+                                         ' --despite ' || lease.shell_word(v_followers)),
+                                  c.destroys) -> 0
                      ORDER BY array_position(p_remedy, c.name))
       FROM lease.choice_types c
+      LEFT JOIN LATERAL (
+           SELECT format('; %s may have sent its money, and none is taken back: a payee who gets a new id is paid again, '
+                         'and paid marks in the output are lost', v_followers)
+            WHERE c.command LIKE 'leasectl start-over %' AND v_followers <> p_job) w (warning) ON true
      WHERE c.name = ANY (p_remedy));
 END
 $$;

@@ -56,12 +56,17 @@ class Month:
 
     def __init__(self, place, app, bank, payer):
         self.place, self.app, self.bank, self.payer = place, app, bank, payer
-        self.tag = secrets.token_hex(3)
-        self.job, self.release_job, self.kind = f"정산-{self.tag}", f"send-{self.tag}", f"transfers-{self.tag}"
+        self.begin_anew()
+        self.kind = f"transfers-{self.tag}"
         self.ctl = Leasectl.of(place, app_database=app.url)
         self.ctl("kind", "add", self.kind, "--mode", "pool", "--backoff", "100ms").check(YES)
+
+    def begin_anew(self):
+        """Gives the job and its release new names and empty tables. The kind stays."""
+        self.tag = secrets.token_hex(3)
+        self.job, self.release_job = f"정산-{self.tag}", f"send-{self.tag}"
         for table in ("royalty", "booked", "unbooked", "on_hold", "statement"):
-            app.query(f"DELETE FROM {table}")
+            self.app.query(f"DELETE FROM {table}")
 
     @property
     def run(self):
@@ -125,6 +130,9 @@ class Month:
     def follow(self, problem, word):
         """Runs the whole command of the one choice that has the word."""
         (command,) = (one["command"] for one in problem["choices"] if word in one["command"].split())
+        self.run_advice(command)
+
+    def run_advice(self, command):
         self.ctl(*(self.app.url if one == "URL" else one for one in shlex.split(command)[1:])).check(YES)
 
 
