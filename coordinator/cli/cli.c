@@ -186,8 +186,14 @@ bool cli_load_coordinator(const struct cli *cli, struct options *ret_options, st
     while (cli->flags[count] != NULL)
         count++;
     char **flags = memory_alloc_array((size_t)count + 1, sizeof *flags); /* loading takes them out */
-    memcpy(flags, cli->flags, (size_t)count * sizeof *flags);
-    bool is_ok = options_load(ret_options, OPTIONS_COORDINATOR, &count, flags, environ, error);
+    int kept = 0;
+    for (int i = 0; i < count; i++) {
+        if (strncmp(cli->flags[i], "--app-", strlen("--app-")) != 0) /* A coordinator has no such settings. */
+            flags[kept++] = cli->flags[i];
+        else if (strchr(cli->flags[i], '=') == NULL)
+            i++; /* The next word is its value. */
+    }
+    bool is_ok = options_load(ret_options, OPTIONS_COORDINATOR, &kept, flags, environ, error);
     free(flags);
     return is_ok;
 }

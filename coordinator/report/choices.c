@@ -65,3 +65,8 @@ static void append_line(struct buf *text, const struct choice *choice) {
 void choices_append_lines(struct buf *text, const char *json) {
     choices_append_each(text, json, append_line);
 }
+
+const char *choices_find_remedy(const char *detail, const char *cause, const char *command) {
+    size_t start = strlen(cause) + strlen(". ");
+    return strlen(detail) > start ? detail + start : command;
+}

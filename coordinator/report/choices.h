@@ -13,6 +13,10 @@ struct choice {
 void choices_append_json(struct buf *json, const struct choice *choices);
 void choices_append_prose(struct buf *text, const struct choice *choices, const char *safe_command);
 
+/* The remedy of a row of report_stuck, borrowed: the choices that its detail has after the cause, or else its command.
+ * Beside choices, that command may lack the option that makes it act. */
+const char *choices_find_remedy(const char *detail, const char *cause, const char *command);
+
 /* Calls `append` for each choice in `json`, whose texts live until it returns. */
 void choices_append_each(struct buf *buf, const char *json, void (*append)(struct buf *, const struct choice *));
 

@@ -44,9 +44,11 @@ static void append_branch(struct buf *sql, const struct problem_type *type) {
     buf_appendf(sql,
                 ", found.* FROM (SELECT '%s'::text AS code) AS own, LATERAL (\n"
                 "SELECT row_number() OVER (), count(*) OVER (), subject::text, since::timestamptz, cause::text, "
-                "command::text, choices, code::text FROM (\n%s LIMIT %d) AS q) AS found "
+                "command::text, choices, code::text FROM (\n"
+                "SELECT * FROM (\n%s) AS candidate WHERE %s LIMIT %d) AS q) AS found "
                 "WHERE $1::text IS NULL OR $1 = '%s'\n",
-                type->code, embedded_query(buf_text(&name)), PROBLEMS_COUNTED_MAX, type->code);
+                type->code, embedded_query(buf_text(&name)), embedded_query("stuck_filter"), PROBLEMS_COUNTED_MAX,
+                type->code);
     buf_release(&name);
 }
 

@@ -316,7 +316,7 @@ const struct report report_stuck = {
     .name = "stuck",
     .summary = "problems that block work, worst first",
     COLUMNS(stuck_columns),
-    .parameters = {{.name = "problem"}},
+    .parameters = {{.name = "problem"}, {.name = "application"}, {.name = "subject"}},
     .check = check_problem,
     .append_query = problems_append_query,
 };

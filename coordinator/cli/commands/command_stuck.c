@@ -13,6 +13,7 @@
 
 static const struct argument_option options[] = {
     {"problem", 0, "CODE", "only this problem, and not only its first five"},
+    {"application", 0, "NAME", "leave out the problems of other applications; NAME is in its set-up file"},
     {"types", 0, NULL, "list the types of problems, with their severity and alerts"},
     {"limit", 'n', "N", "maximum number of rows (100)"},
     {0},
@@ -145,8 +146,9 @@ static enum cli_exit run(struct cli *cli) {
     const struct listing listing = {&report, only != NULL ? "nothing has this problem" : nothing, NULL};
     if (cli->options.app_database != NULL)
         ask_application(cli, &problems);
+    const char *const parameters[] = {problems.only, arguments_text(&cli->arguments, "application"), NULL};
     enum cli_exit code =
-        listing_run_after(cli, &listing, &problems.only, (const char *const *)problems.values, problems.count);
+        listing_run_after(cli, &listing, parameters, (const char *const *)problems.values, problems.count);
     for (size_t i = 0; i < problems.count * STUCK_COLUMNS; i++)
         free(problems.values[i]);
     free(problems.values);

@@ -5,7 +5,7 @@
 #include "coordinator/cli/apply/scripts.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/compose/document.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/report/choices.h"
 #include "coordinator/report/problems.h"
 
 #include <stdarg.h>
@@ -61,19 +61,20 @@ static void look_at_steps(struct checks *checks, struct buf *fine) {
                 setup_file_get(&plan->file, "login") != NULL ? "" : "; the file names no login, so none was checked");
 }
 
-/* Passes each row that another command prints. */
-static void ask_command(struct checks *checks, const struct cli_command *command,
+/* Passes each row that another command prints, and releases the call. */
+static void ask_command(struct checks *checks, struct call *call,
                         void (*on_row)(struct checks *, const struct document *)) {
-    struct call call = {.command = command, .is_quiet = true};
+    const struct cli_command *command = call->command;
     struct step step = {0};
-    if (call_begin(&call, &checks->plan, &step, NULL)) {
-        call.cli.format = OUTPUT_JSONL;
-        (void)command->run(&call.cli); /* its status is also 1 if it has findings */
-        fflush(call.cli.out);
+    call->is_quiet = true;
+    if (call_begin(call, &checks->plan, &step, NULL)) {
+        call->cli.format = OUTPUT_JSONL;
+        (void)command->run(&call->cli); /* its status is also 1 if it has findings */
+        fflush(call->cli.out);
     }
-    if (call.failure.size > 0)
-        checks_say_unseen(checks, command->name, buf_text(&call.failure));
-    for (const char *line = call.output; line != NULL && *line != '\0'; line += *line == '\n') {
+    if (call->failure.size > 0)
+        checks_say_unseen(checks, command->name, buf_text(&call->failure));
+    for (const char *line = call->output; line != NULL && *line != '\0'; line += *line == '\n') {
         struct document *row = NULL;
         struct error error;
         size_t size = strcspn(line, "\n");
@@ -85,7 +86,7 @@ static void ask_command(struct checks *checks, const struct cli_command *command
         line += size;
     }
     buf_release(&step.detail);
-    call_release(&call);
+    call_release(call);
 }
 
 /* A job that reads such a table without naming its guard reports that itself. */
@@ -122,49 +123,38 @@ static void look_at_guards(struct checks *checks, struct buf *fine) {
         if ((step->type == &step_guard || step->type == &step_fenced) && step->state != STEP_MISSING)
             buf_appendf(fine, "%s%s", fine->size > 0 ? ", " : "intact: ", step->subject);
     if (fine->size > 0)
-        ask_command(checks, &command_guard_check, say_guard_finding);
-}
-
-/* If the question fails, the finding is shown. */
-static bool is_of_another_application(struct checks *checks, const char *subject) {
-    struct db_params params;
-    struct db_result *rows = NULL;
-    struct error error;
-    db_params_init(&params);
-    db_param_text(&params, setup_file_get(&checks->plan.file, "name"));
-    db_param_text(&params, subject);
-    bool is_other =
-        db_query_text(checks->plan.coordinator, embedded_query("checks/of_another"), &params, &rows, &error) &&
-        db_rows(rows) > 0;
-    db_result_free(rows);
-    db_params_release(&params);
-    return is_other;
+        ask_command(checks, &(struct call){.command = &command_guard_check}, say_guard_finding);
 }
 
 /* Only the coordinator's rows have a count. What this login cannot see of that server is no finding of an application.
  */
 static void say_stuck(struct checks *checks, const struct document *row) {
-    if (document_has(row, "count") && (strcmp(document_text(row, "code"), "not_visible") == 0 ||
-                                       is_of_another_application(checks, document_text(row, "subject"))))
+    const char *code = document_text(row, "code"), *cause = document_text(row, "cause");
+    if (document_has(row, "count") && strcmp(code, "not_visible") == 0)
         return;
     bool is_critical = strcmp(document_text(row, "severity"), problem_severity_name(PROBLEM_CRITICAL)) == 0;
-    checks_say(checks, is_critical ? DOCTOR_PROBLEM : DOCTOR_WARNING, document_text(row, "code"),
-               document_text(row, "subject"), document_text(row, "command"), "%s", document_text(row, "detail"));
+    const char *remedy = choices_find_remedy(document_text(row, "detail"), cause, document_text(row, "command"));
+    checks_say(checks, is_critical ? DOCTOR_PROBLEM : DOCTOR_WARNING, code, document_text(row, "subject"), remedy, "%s",
+               cause);
 }
 
 static void look_at_work(struct checks *checks, struct buf *fine) {
-    ask_command(checks, &command_stuck, say_stuck);
-    buf_append_text(fine, setup_file_has_outbox(&checks->plan.file)
-                              ? "a forwarder reports, no item waits for a worker, and nothing is stuck"
-                              : "nothing is stuck");
+    struct call call = {.command = &command_stuck};
+    call_add_option(&call, "application", setup_file_get(&checks->plan.file, "name"));
+    call_add_option(&call, "limit", "1000"); /* That is more than six rows for each type of problem. */
+    ask_command(checks, &call, say_stuck);
+    buf_append_text(fine, setup_file_has_outbox(&checks->plan.file) ? "a forwarder reports, and nothing is stuck"
+                                                                    : "nothing is stuck");
 }
 
 static const struct {
     const char *name;
     void (*look)(struct checks *checks, struct buf *fine);
 } parts[] = {
-    {"set-up", look_at_steps},     {"guards", look_at_guards},      {"server", checks_look_at_server},
-    {"jobs", checks_look_at_jobs}, {"kinds", checks_look_at_kinds}, {"work", look_at_work},
+    {"set-up", look_at_steps},     {"keys", checks_look_at_keys},
+    {"guards", look_at_guards},    {"server", checks_look_at_server},
+    {"jobs", checks_look_at_jobs}, {"kinds", checks_look_at_kinds},
+    {"work", look_at_work},
 };
 
 static void explain(struct checks *checks) {
@@ -182,8 +172,7 @@ static void explain(struct checks *checks) {
     buf_release(&checks->explained);
 }
 
-static enum cli_exit look(struct checks *checks) {
-    struct cli *cli = checks->plan.cli;
+static enum cli_exit look(struct cli *cli, struct checks *checks) {
     output_begin(&checks->output, cli->out, cli->format, cli->colored, columns, sizeof columns / sizeof *columns);
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
         struct buf fine = BUF_INIT;
@@ -193,8 +182,16 @@ static enum cli_exit look(struct checks *checks) {
             checks_say(checks, DOCTOR_OK, parts[i].name, NULL, NULL, "%s", buf_text(&fine));
         buf_release(&fine);
     }
+    struct buf unchecked = BUF_INIT;
+    doctor_check_installation(cli, checks, &unchecked);
     output_end(&checks->output);
     explain(checks);
+    if (unchecked.size > 0)
+        cli_note(cli,
+                 "of the installation, these were not checked: %s. 'leasectl doctor' checks them with a coordinator's "
+                 "settings",
+                 buf_text(&unchecked));
+    buf_release(&unchecked);
     cli_note(cli, "problems: %zu, warnings: %zu%s", checks->counts[DOCTOR_PROBLEM], checks->counts[DOCTOR_WARNING],
              checks->counts[DOCTOR_WARNING] > 0
                  ? ". To accept a check, add 'CODE SUBJECT = REASON' under [silenced] in the set-up file"
@@ -228,7 +225,7 @@ enum cli_exit checks_run(struct cli *cli) {
     enum cli_exit code =
         !app_db_open(url, CLI_UNBOUNDED, &plan->db, &error) ? app_db_fail(cli, &error)
         : cli_connect(cli, 0, CLI_QUERY_MS, &plan->coordinator, &error) && read_file(plan, setup_file_path(cli), &error)
-            ? look(&checks)
+            ? look(cli, &checks)
             : cli_fail_with(cli, &error);
     plan_release(plan);
     return code;

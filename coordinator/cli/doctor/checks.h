@@ -24,6 +24,7 @@ void checks_say_unseen(struct checks *checks, const char *subject, const char *c
 
 /* Each says what it finds, and describes in `fine` what it has seen, for the case that it finds nothing. */
 void checks_look_at_jobs(struct checks *checks, struct buf *fine);
+void checks_look_at_keys(struct checks *checks, struct buf *fine);
 void checks_look_at_server(struct checks *checks, struct buf *fine);
 void checks_look_at_kinds(struct checks *checks, struct buf *fine);
 

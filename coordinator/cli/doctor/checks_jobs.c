@@ -60,14 +60,25 @@ static bool seems_an_account(const char *column) {
            strcmp(column + size - 2, "id") != 0;
 }
 
-/* An amount that is multiplied or divided may have been converted into one currency. */
+/* Any other factor is taken for a tax or a share, which leaves the currencies apart. */
+static bool converts_currency(const char *amount, const char *currency) {
+    static const char *const exchange_rates[] = {"fx", "forex", "exch", "conver", "환율"};
+    if (amount == NULL)
+        return false;
+    bool has_factor = strpbrk(amount, "*/") != NULL;
+    for (size_t i = 0; has_factor && i < sizeof exchange_rates / sizeof *exchange_rates; i++)
+        if (strcasestr(amount, exchange_rates[i]) != NULL)
+            return true;
+    return mentions(amount, currency);
+}
+
 static bool seals_currency(const struct document *plan, const char *currency) {
     const char *amount = document_text(plan, "sealing.amount"), *also = NULL;
     for (size_t i = 0; (also = document_text_at(plan, "sealing.also", i)) != NULL; i++)
         if (mentions(also, currency))
             return true;
     return document_has(plan, "sealing.currency") || mentions(document_text(plan, "sealing.payee"), currency) ||
-           (amount != NULL && strpbrk(amount, "*/"));
+           converts_currency(amount, currency);
 }
 
 static void look_at_seal(struct checks *checks, const struct app_plan *plan, const struct table *table) {

@@ -22,6 +22,11 @@ static const struct output_column columns[] = {
 
 /* ---- saying it ---- */
 
+/* An application's deployment does not fail for the installation. A check of a coordinator's host names no set-up file. */
+static bool may_fail(const struct doctor *doctor) {
+    return doctor_acts_as_coordinator(doctor) && doctor->cli->arguments.word_count == 0;
+}
+
 void doctor_say(struct doctor *doctor, enum doctor_state state, const char *check, const char *advice, const char *format, ...) {
     char seen[1024];
     va_list arguments;
@@ -29,14 +34,38 @@ void doctor_say(struct doctor *doctor, enum doctor_state state, const char *chec
     vsnprintf(seen, sizeof seen, format, arguments);
     va_end(arguments);
     doctor->counts[state]++;
-    output_row(&doctor->output, (const char *const[]){doctor_state_names[state], check, seen, state == DOCTOR_OK ? NULL : advice});
+    if (state == DOCTOR_OK)
+        advice = NULL;
+    if (state == DOCTOR_PROBLEM && !may_fail(doctor))
+        state = DOCTOR_WARNING;
+    if (doctor->application != NULL)
+        checks_say(doctor->application, state, check, "installation", advice, "%s", seen);
+    else
+        output_row(&doctor->output, (const char *const[]){doctor_state_names[state], check, seen, advice});
+}
+
+static void leave_out(struct doctor *doctor, const char *check) {
+    buf_appendf(doctor->left_out, "%s%s", doctor->left_out->size > 0 ? "; " : "", check);
 }
 
 void doctor_say_error(struct doctor *doctor, const char *check, const struct error *error) {
-    doctor_say(doctor, DOCTOR_PROBLEM, check, cli_advice(error), "%s", error->message);
+    bool lacks_acl = strcmp(error->code, "kafka_not_authorized") == 0;
+    bool lacks_access = lacks_acl || strcmp(error->code, "42501") == 0 || strcmp(error->code, "no_brokers") == 0;
+    if (lacks_access && doctor->application != NULL)
+        leave_out(doctor, check);
+    else if (lacks_acl)
+        doctor_say(doctor, DOCTOR_PROBLEM, check,
+                   "if this is the coordinators' principal, grant it the missing ACL with kafka-acls; otherwise run doctor with their settings",
+                   "%s", error->message);
+    else
+        doctor_say(doctor, DOCTOR_PROBLEM, check, cli_advice(error), "%s", error->message);
 }
 
 /* ---- settings ---- */
+
+bool doctor_acts_as_coordinator(const struct doctor *doctor) {
+    return (doctor->has & DOCTOR_IDENTITY) != 0;
+}
 
 bool doctor_is_throwaway(const struct doctor *doctor) {
     return doctor->cli->options.throwaway;
@@ -48,10 +77,13 @@ static void look_at_settings(struct doctor *doctor) {
     if (cli->settings_error.kind == ERROR_NONE)
         doctor->has |= DOCTOR_SETTINGS;
     if (!cli_load_coordinator(cli, &doctor->coordinator, &error)) {
-        doctor_say_error(doctor, "configuration", &error);
+        if (doctor->application == NULL)
+            doctor_say_error(doctor, "configuration", &error);
+        else
+            buf_appendf(doctor->left_out, "configuration (%s)", error.message);
         return;
     }
-    doctor->has |= DOCTOR_COORDINATOR;
+    doctor->has |= DOCTOR_COORDINATOR | DOCTOR_IDENTITY;
     const char *file = doctor->coordinator.config_file;
     doctor_say(doctor, DOCTOR_OK, "configuration", NULL, "complete%s%s, secret files are private", file ? ", with " : "", file ? file : "");
 }
@@ -92,27 +124,30 @@ static const struct {
     {"token key", DOCTOR_COORDINATOR, look_at_key},
     {"postgresql", DOCTOR_SETTINGS, doctor_look_at_database},
     {"clock", DOCTOR_DATABASE, doctor_look_at_clock},
-    {"server", DOCTOR_DATABASE, doctor_look_at_server},
+    {"server", DOCTOR_IDENTITY | DOCTOR_DATABASE, doctor_look_at_server},
     {"migrations", DOCTOR_DATABASE, doctor_look_at_history},
-    {"functions and rights", DOCTOR_SCHEMA, doctor_look_at_functions},
-    {"durability, encoding, guard", DOCTOR_SCHEMA, doctor_look_at_schema},
+    {"functions and rights", DOCTOR_IDENTITY | DOCTOR_SCHEMA, doctor_look_at_functions},
+    {"durability, encoding, guard", DOCTOR_IDENTITY | DOCTOR_SCHEMA, doctor_look_at_schema},
     {"kafka", DOCTOR_SETTINGS, doctor_look_at_brokers},
     {"topics", DOCTOR_BROKERS, doctor_look_at_topics},
     {"leaders", DOCTOR_TOPICS | DOCTOR_SCHEMA, doctor_look_at_leaders},
-    {"outputs", DOCTOR_TOPICS, doctor_look_at_outputs},
-    {"inputs", DOCTOR_TOPICS | DOCTOR_SCHEMA, doctor_look_at_inputs},
+    {"outputs", DOCTOR_IDENTITY | DOCTOR_TOPICS, doctor_look_at_outputs},
+    {"inputs", DOCTOR_IDENTITY | DOCTOR_TOPICS | DOCTOR_SCHEMA, doctor_look_at_inputs},
     {"group", DOCTOR_BROKERS, doctor_look_at_group},
-    {"witness", DOCTOR_TOPICS | DOCTOR_SCHEMA, doctor_look_at_witness},
+    {"witness", DOCTOR_IDENTITY | DOCTOR_TOPICS | DOCTOR_SCHEMA, doctor_look_at_witness},
     {"state", DOCTOR_OUTPUTS | DOCTOR_MIGRATED, doctor_look_at_state},
     {"stuck", DOCTOR_MIGRATED, doctor_look_at_stuck},
 };
 
-static void look_at_all(struct doctor *doctor, struct buf *ret_left_out) {
-    for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
+static void look_at_all(struct doctor *doctor) {
+    for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++) {
+        if (checks[i].look == doctor_look_at_stuck && doctor->application != NULL)
+            continue; /* The application's report has these rows already. */
         if ((checks[i].needs & ~doctor->has) == 0)
             checks[i].look(doctor);
         else
-            buf_appendf(ret_left_out, "%s%s", ret_left_out->size > 0 ? "; " : "", checks[i].name);
+            leave_out(doctor, checks[i].name);
+    }
 }
 
 static void release(struct doctor *doctor) {
@@ -121,6 +156,12 @@ static void release(struct doctor *doctor) {
     free(doctor->group);
     if (doctor->has & DOCTOR_COORDINATOR)
         options_release(&doctor->coordinator);
+}
+
+void doctor_check_installation(struct cli *cli, struct checks *application, struct buf *ret_left_out) {
+    struct doctor doctor = {.cli = cli, .application = application, .left_out = ret_left_out};
+    look_at_all(&doctor);
+    release(&doctor);
 }
 
 /* LEASE_APP_DATABASE alone does not, because a script that checks a coordinator may have that in its environment. */
@@ -134,10 +175,10 @@ static bool names_application(const struct cli *cli) {
 static enum cli_exit run(struct cli *cli) {
     if (names_application(cli))
         return checks_run(cli);
-    struct doctor doctor = {.cli = cli};
     struct buf left_out = BUF_INIT;
+    struct doctor doctor = {.cli = cli, .left_out = &left_out, .has = DOCTOR_IDENTITY};
     output_begin(&doctor.output, cli->out, cli->format, cli->colored, columns, sizeof columns / sizeof columns[0]);
-    look_at_all(&doctor, &left_out);
+    look_at_all(&doctor);
     output_end(&doctor.output);
     if (left_out.size > 0)
         cli_note(cli, "skipped because an earlier check failed: %s", buf_text(&left_out));
@@ -153,7 +194,7 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_doctor = {
     .name = "doctor",
     .usage = "[FILE] [--app-database URL]",
-    .summary = "check a coordinator's settings, or a whole application",
+    .summary = "check the installation, and a whole application",
     .help = "Checks settings and secret files, PostgreSQL (version, clock, connections, durability, encoding,\n"
             "standby, old transactions), the schema (migrations, altered functions, privileges, guarded tables)\n"
             "and the topics (settings, replicas, ACLs). It also checks whether the database has lost published\n"
@@ -164,10 +205,11 @@ const struct cli_command command_doctor = {
             "Run it with the coordinator's environment, file and login. The exit code is 1 if there is a problem;\n"
             "warnings do not affect it. Checks skipped because a server is unavailable are listed at the end.\n"
             "\n"
-            "With a set-up file or --app-database, it checks that application instead: its set-up and privileges,\n"
+            "With a set-up file or --app-database, it checks that application too: its set-up and privileges,\n"
             "its guards, its server's settings, what its jobs and deleters have declared, and whether its forwarder\n"
             "and workers are at work. Connect as for 'leasectl apply'. 'leasectl explain CHECK' explains a line, and\n"
-            "the file's section [silenced] accepts one.\n",
+            "the file's section [silenced] accepts one. Without a coordinator's settings, or with a set-up file, the\n"
+            "installation gets only warnings.\n",
     .examples = "$ leasectl doctor\n"
                 "  run it before the first start, after an upgrade, and when troubleshooting\n"
                 "$ leasectl doctor --config /etc/leasehold/coordinator.conf -o json\n"

@@ -22,10 +22,15 @@ enum {
     DOCTOR_TOPICS = 32,
     DOCTOR_MIGRATED = 64, /* as far as this login can tell */
     DOCTOR_OUTPUTS = 128, /* they may be read */
+    DOCTOR_IDENTITY = 256, /* its logins and settings are taken for a coordinator's */
 };
+
+struct checks;
 
 struct doctor {
     struct cli *cli;
+    struct checks *application; /* whose report gets the lines; NULL: `output` gets them */
+    struct buf *left_out;       /* the names of the checks that could not be made */
     unsigned has;
     struct options coordinator; /* only with DOCTOR_COORDINATOR */
     struct db *db;
@@ -42,6 +47,10 @@ void doctor_say(struct doctor *doctor, enum doctor_state state, const char *chec
 /* A problem that another module found. */
 void doctor_say_error(struct doctor *doctor, const char *check, const struct error *error);
 
+/* Adds the checks of the installation to an application's report. */
+void doctor_check_installation(struct cli *cli, struct checks *application, struct buf *ret_left_out);
+/* False if an application is checked without a coordinator's settings, as on its own host. */
+bool doctor_acts_as_coordinator(const struct doctor *doctor);
 bool doctor_is_throwaway(const struct doctor *doctor); /* losing everything is fine */
 
 /* doctor_database.c */

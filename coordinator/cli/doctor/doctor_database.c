@@ -1,6 +1,7 @@
 /* What 'leasectl doctor' sees of PostgreSQL; see doctor.h. Most of it is said by queries, a row for each line. */
 #include "coordinator/cli/doctor/doctor.h"
 #include "coordinator/startup/migration.h"
+#include "coordinator/report/choices.h"
 #include "coordinator/report/embedded.h"
 #include "coordinator/report/report.h"
 
@@ -15,7 +16,9 @@ enum {
 
 void doctor_look_at_database(struct doctor *doctor) {
     struct error error;
-    if (!cli_connect_session(doctor->cli, 0, CLI_QUERY_MS, &doctor->db, &error)) {
+    bool is_connected = doctor_acts_as_coordinator(doctor) ? cli_connect_session(doctor->cli, 0, CLI_QUERY_MS, &doctor->db, &error)
+                                                           : cli_connect(doctor->cli, 0, CLI_QUERY_MS, &doctor->db, &error);
+    if (!is_connected) {
         doctor_say_error(doctor, "postgresql", &error);
         return;
     }
@@ -101,7 +104,8 @@ void doctor_look_at_stuck(struct doctor *doctor) {
         report_read(&rows, row, values);
         if (!is_among(values[PROBLEM], have_own_check))
             doctor_say(doctor, is_among(values[PROBLEM], stop_a_partition) ? DOCTOR_PROBLEM : DOCTOR_WARNING,
-                       values[PROBLEM], values[COMMAND], "%s: %s", values[SUBJECT], values[DETAIL]);
+                       values[PROBLEM], choices_find_remedy(values[DETAIL], values[STUCK_CAUSE], values[COMMAND]), "%s: %s",
+                       values[SUBJECT], values[STUCK_CAUSE]);
     }
     report_release(&rows);
 }

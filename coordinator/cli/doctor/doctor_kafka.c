@@ -116,7 +116,10 @@ void doctor_look_at_topics(struct doctor *doctor) {
         say_topics(doctor, list.seen, list.count);
     } else if (strcmp(error.code, "kafka_not_authorized") == 0) { /* a coordinator need not know; whether it may read and write is asked below */
         doctor->has |= DOCTOR_TOPICS;
-        doctor_say(doctor, DOCTOR_WARNING, "topics", "run doctor as a principal that has DescribeConfigs on the topics", "cannot read their settings: %s", error.message);
+        if (doctor_acts_as_coordinator(doctor))
+            doctor_say(doctor, DOCTOR_WARNING, "topics", "run doctor as a principal that has DescribeConfigs on the topics", "cannot read their settings: %s", error.message);
+        else
+            doctor_say_error(doctor, "topics", &error);
     } else {
         doctor_say_error(doctor, "topics", &error);
     }
@@ -135,6 +138,8 @@ void doctor_look_at_leaders(struct doctor *doctor) {
         doctor_say_error(doctor, "leaders", &error);
     } else if (!leaders_stop_all(&found)) {
         doctor_say(doctor, DOCTOR_OK, "leaders", NULL, "every partition has a leader");
+    } else if (found.topic_count == found.count) { /* The check of the topics has found none missing, so an ACL hides these. */
+        doctor_say(doctor, DOCTOR_OK, "leaders", NULL, "every partition that this principal may see has a leader");
     } else {
         leaders_describe(&found, &text);
         doctor_say(doctor, DOCTOR_PROBLEM, "leaders", "restart a broker that holds an in-sync replica", "%s", buf_text(&text));

@@ -1,4 +1,5 @@
--- $1 one problem or NULL, $2 limit. The frame around the queries in problems/, which problems.c puts at the mark; see problems.h.
+-- $1 one problem or NULL, $2 and $3 as in stuck_filter.sql, $4 limit.
+-- The frame around the queries in problems/, which problems.c puts at the mark; see problems.h.
 -- Of all problems, it gives the first five of each, and a row that says where the others are listed.
 WITH run_problem AS MATERIALIZED (SELECT problem, kind, lease, job, since, cause, command, remedy, waits_for, code FROM lease.run_problems),
 old_case AS MATERIALIZED (   -- a run that has just expired may be continued
@@ -16,7 +17,7 @@ shown AS (
          CASE WHEN is_rest THEN lease.choice('to list them', all_of_them) ELSE choices END AS choices, is_rest
     FROM found, LATERAL (SELECT $1::text IS NULL AND place > 5, 'leasectl stuck --problem ' || problem) AS r (is_rest, all_of_them)
    WHERE $1::text IS NOT NULL OR place <= 6
-   ORDER BY rank, place LIMIT $2::bigint)
+   ORDER BY rank, place LIMIT $4::bigint)
 SELECT problem, subject, to_char(since AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        CASE WHEN since IS NOT NULL THEN greatest(0, floor(extract(epoch FROM statement_timestamp() - since) * 1000))::bigint END,
        CASE WHEN is_rest THEN cause ELSE lease.advice_text(cause, command, choices) END, command,

@@ -209,6 +209,7 @@ def test_manual__sends_and_quarantines_and_a_second_apply_changes_nothing(reques
         eventually(lambda: [row for row in ctl("stuck", "-o", "json").json if row["problem"] not in NOISE] == [], 60)
         found = ctl("doctor", folder / "leasehold.ini", "-o", "json").json
         assert [row for row in found if row["state"] != "ok" and row["check"] not in OF_THE_SERVER] == []
+        assert "restart a broker" not in ctl("doctor").out, "an operator's ACLs hide some topics"
         checks = {row["check"] for row in found}
         assert {"set-up", "guards", "kinds"} <= checks
         assert {"jobs", "tables_unseen"} & checks  # a warning about a job replaces the line that all jobs are fine

@@ -2,11 +2,14 @@
 """leasectl doctor checks an application whole. test_from_empty_servers.py has the manual's, which gets no finding."""
 
 import json
+import re
 import secrets
+import shlex
 
 import pytest
 
 from leasectl import DATA, NO, YES, Leasectl
+from waiting import eventually
 
 SEAL = {"table": "bill", "payee": "contract_id", "amount": "amount", "also": []}
 OF_THE_TESTS_SERVERS = ("outbox_setting", "tables_unseen")
@@ -16,7 +19,8 @@ def doctor(place, shop, status, *words):
     """Its findings about this application, as (check, subject): row."""
     done = Leasectl.of(place)("doctor", *words, "--app-database", shop.owner.url, "-o", "json").check(status)
     own = [row for row in done.json if row["state"] != "ok" and row["check"] not in OF_THE_TESTS_SERVERS]
-    return {(row["check"], row["subject"]): row for row in own if row["check"] != "no_forwarder"}
+    own = [row for row in own if row["check"] not in ("no_forwarder", "worker_absent")]
+    return {(row["check"], row["subject"]): row for row in own if row["subject"] != "installation"}
 
 
 def record(shop, job, fence=1, **plan):
@@ -129,16 +133,89 @@ def test_related_table_with_a_guard_of_its_own__is_not_open(place, shop):
     assert [check for check, _ in doctor(place, shop, YES, shop.file) if check == "related_table_open"] == []
 
 
-def test_kind_of_another_application__is_left_out(place, shop):
-    def is_listed():
-        rows = Leasectl.of(place)("doctor", shop.file, "--app-database", shop.owner.url, "-o", "json").json
-        return ("paused", kind) in [(row["check"], row.get("subject")) for row in rows]
+@pytest.mark.parametrize("shop", ["postgresql"], indirect=True)
+def test_problems_of_another_application__are_left_out_and_hide_none_of_its_own(place, shop):
+    shop.write("[application]\nname = {name}\n[jobs]\n")
+    shop.apply(place).check(YES)
+    *others, own = kinds = [f"files-{number}-{secrets.token_hex(3)}" for number in range(8)]
+    for kind in kinds:
+        place.ctl("kind", "add", kind, "--mode", "pool")
+    place.database.query("UPDATE lease.kind SET is_paused = true WHERE kind = ANY (%s)", [kinds])
+    place.database.query("UPDATE lease.kind SET outbox_of = 'another' WHERE kind = ANY (%s)", [others])
+    found = [row["subject"] for row in all_rows(place, shop) if row["check"] == "paused"]
+    place.database.query("UPDATE lease.kind SET outbox_of = NULL, is_paused = false WHERE kind = ANY (%s)", [kinds])
+    assert found == [own]
 
-    kind = f"files-{secrets.token_hex(3)}"
-    shop.write("[application]\nname = {name}\n[jobs]\n"), shop.apply(place).check(YES)
-    place.ctl("kind", "add", kind, "--mode", "pool"), place.ctl("pause", kind, "--actor", "ann", "--reason", "a test")
-    assert is_listed()
-    place.database.query("UPDATE lease.kind SET outbox_of = 'another' WHERE kind = %s", [kind])
-    assert not is_listed()
-    place.database.query("UPDATE lease.kind SET outbox_of = NULL WHERE kind = %s", [kind])
-    place.ctl("resume", kind, "--actor", "ann", "--reason", "a test")
+
+def all_rows(place, shop):
+    return Leasectl.of(place, app_database=shop.owner.url)("doctor", shop.file, "-o", "json").json
+
+
+def test_dropped_key__is_a_problem_until_the_advice_is_run(place, shop):
+    def findings():
+        return [row for row in all_rows(place, shop) if row["check"] == "key_missing"]
+
+    shop.set_up(place)
+    assert findings() == []
+    key = "PRIMARY KEY" if shop.is_mysql else "CONSTRAINT leasehold_transfer_pkey"
+    shop.owner.query(f"ALTER TABLE leasehold_transfer DROP {key}, ADD UNIQUE (run, payee, fence)")
+    (row,) = findings()
+    assert (row["state"], row["subject"]) == ("problem", "leasehold_transfer")
+    shop.owner.query(row["advice"])
+    assert findings() == []
+
+
+@pytest.mark.parametrize("shop", ["postgresql"], indirect=True)
+def test_kind_whose_workers_have_died__is_reported_although_no_item_waits(place, shop):
+    def unserved():
+        return {row["subject"] for row in all_rows(place, shop) if row["check"] == "worker_absent"}
+
+    shop.set_up(place)
+    with Leasectl.of(place).start("work", shop.files, "--", "true") as worker:
+        try:
+            eventually(lambda: unserved() == {shop.transfers}, 60)
+        finally:
+            worker.kill()
+    eventually(lambda: unserved() == {shop.transfers, shop.files}, 60, every=1)
+
+
+@pytest.mark.parametrize("shop", ["postgresql"], indirect=True)
+def test_currency__is_missed_unless_the_amount_converts_it(place, shop):
+    shop.write("[application]\nname = {name}\n[jobs]\n")
+    shop.set_up(place)
+    shop.owner.query("CREATE TABLE bill (period text, contract_id int, amount int, currency char(3))")
+    amounts = {
+        "tax": "SUM(amount) * 0.967",
+        "share": "SUM(amount * share) / 100",
+        "converted": "SUM(amount * exchange_rate)",
+        "chosen": "SUM(CASE currency WHEN 'KRW' THEN amount END)",
+    }
+    for job, amount in amounts.items():
+        record(shop, job, output=["bill.period"], sealing=SEAL | {"amount": amount})
+    found = {row["subject"] for row in all_rows(place, shop) if row["check"] == "currency_not_sealed"}
+    assert found == {"settlement/tax", "settlement/share"}
+
+
+@pytest.mark.parametrize("shop", ["postgresql"], indirect=True)
+def test_advice_for_a_period__has_whole_commands(place, shop):
+    shop.write("[application]\nname = {name}\n[jobs]\n")
+    shop.set_up(place)
+    place.ctl("send", "settlement.report", f"{shop.name}/1", "holder=a", "code=foreign", "reason=rows", "--wait")
+    (of_application,) = [row["advice"] for row in all_rows(place, shop) if row["check"] == "foreign_rows"]
+    assert of_application in [row.get("advice") for row in Leasectl.of(place)("doctor", "-o", "json").json]
+    command = re.search(r"leasectl (close .*? TEXT)", of_application)[1]
+    place.ctl(*(shop.owner.url if word == "URL" else word for word in shlex.split(command)))
+
+
+@pytest.mark.parametrize("shop", ["postgresql"], indirect=True)
+def test_installation__is_checked_too_and_fails_only_on_a_coordinators_host(place, shop):
+    def state_of_topics(**settings):
+        ctl = Leasectl.of(place, topic_prefix=f"{shop.name}.", **settings)
+        rows = ctl("doctor", "--app-database", shop.owner.url, "-o", "json").json
+        assert "set-up" in {row["check"] for row in rows}
+        return [row["state"] for row in rows if (row["check"], row.get("subject")) == ("topics", "installation")]
+
+    shop.write("[application]\nname = {name}\n[jobs]\n")
+    shop.set_up(place)
+    assert state_of_topics() == ["warning"]
+    assert state_of_topics(token_key=secrets.token_hex(32)) == ["problem"]
