@@ -9,6 +9,7 @@
 #include "coordinator/console/overview.h"
 #include "coordinator/console/problem_list.h"
 #include "coordinator/console/rows.h"
+#include "coordinator/console/transfer.h"
 
 #include "common/clock.h"
 
@@ -285,6 +286,8 @@ static void append_sections(struct console *console, const struct page *here, st
         has_any |= is_wanted(&sections[i], reply->request) && append_section(console, here, &sections[i], reply);
         if (has_any && sections[i].report == &report_periods)
             sections = of_period;
+        else if (sections[i].report == &report_periods)
+            transfer_append_section(console, http_request_argument(reply->request, "kind"), name_in(here, reply->request), reply);
     }
     if (!has_any && (here->is & PAGE_OF_ONE))
         reply->status = 404;

@@ -8,6 +8,7 @@ struct transfer_state {
     const char *name;
     const char *heading;                         /* NULL for one that only the record has */
     enum { BANK_NO, BANK_MAYBE, BANK_YES } bank; /* whether the bank has paid */
+    const char *meaning;
 };
 
 struct transfer_verdict {

@@ -61,7 +61,9 @@ def write_c() -> str:
 
     text = f"/* {NOTICE} */\nconst struct transfer_state transfer_states[] = {{\n"
     for name, state in STATES.items():
-        text += f"    {{{texts(name, state.get('heading'))}, BANK_{state['bank'].upper()}}},\n"
+        text += (
+            f"    {{{texts(name, state.get('heading'))}, BANK_{state['bank'].upper()}, {texts(state['meaning'])}}},\n"
+        )
     text += "    {0},\n};\n\nconst struct transfer_verdict transfer_verdicts[] = {\n"
     for name, verdict in VERDICTS.items():
         text += f"    {{{texts(name, name.replace('_', '-'), ','.join(verdict['from']), verdict['to'])}}},\n"

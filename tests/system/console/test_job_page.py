@@ -223,6 +223,16 @@ def test_page_of_a_release__counts_its_transfers_and_names_the_unpaid(browser, c
     assert "7654" not in browser.text("main") and not browser.open(console.url(JOB)).all("#transfers")
 
 
+def test_page_of_a_transfer__has_its_state_and_its_own_remedy(browser, console):
+    browser.look()
+    browser.open(console.url("/lease?kind=delivery&lease=fees/2026-04/2"))
+    assert browser.text("#transfer h2") == "Refused, and not paid"
+    assert "leasectl retry delivery/fees/2026-04/2 --actor" in browser.text("#transfer")
+    assert "7654" not in browser.text("main") and "Show amount" not in browser.text("main")
+    browser.open(console.url("/lease?kind=delivery&lease=fees/2026-04/1"))
+    assert browser.text("#transfer h2") == "Paid" and not browser.all("#transfer .choices")
+
+
 def test_overview__counts_a_release_whose_transfers_have_stopped_as_in_trouble(browser, console):
     browser.look()
     browser.open(console.url("/"))
