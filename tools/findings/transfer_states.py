@@ -5,6 +5,7 @@ import pathlib
 import tomllib
 
 FOLDER = pathlib.Path(__file__).resolve().parents[2] / "findings"
+PAGE = "docs/reference/transfer-record.md"
 NOTICE = "Written by tools/findings/generate.py from findings/transfers.toml. Do not edit."
 TABLE = tomllib.loads((FOLDER / "transfers.toml").read_text(encoding="utf-8"))
 STATES, VERDICTS = TABLE["states"], TABLE["verdicts"]
@@ -96,6 +97,8 @@ RESET ROLE;
 
 
 def write_page() -> str:
+    """The page is edited in place down to the notice. The rest is generated."""
+
     def codes(names: list[str]) -> str:
         return ", ".join(f"`{name}`" for name in names)
 
@@ -108,12 +111,12 @@ def write_page() -> str:
         f"| `--{name.replace('_', '-')}` | {one['meaning']} | {codes(one['from'])} | `{one['to']}` |\n"
         for name, one in VERDICTS.items()
     )
+    record = (FOLDER.parent / PAGE).read_text(encoding="utf-8").partition(f"<!-- {NOTICE} -->")[0]
     head = (FOLDER / "transfers.md").read_text(encoding="utf-8")
-    return f"""{head.replace("../docs/reference/", "").replace("../docs/", "../")}
-<!-- {NOTICE} -->
+    section = "#" + head.replace(f"../{PAGE}", "").replace("../docs/", "../")
+    return f"""{record}<!-- {NOTICE} -->
 
-## States
-
+{section}
 | State | Meaning | In the record | Shown as |
 |---|---|---|---|
 {states}
@@ -131,5 +134,5 @@ OUTPUTS = {
     "clients/java/client/src/main/java/leasehold/internal/money/TransferState.java": write_java,
     "coordinator/report/transfer_states.inc": write_c,
     "sql/views/R__catalogue_transfers.sql": write_sql,
-    "docs/reference/transfer-states.md": write_page,
+    PAGE: write_page,
 }

@@ -34,7 +34,7 @@ STARTER = "leasehold-spring-boot-starter"
     ],
 )
 def test_starter(installed_java_client, tmp_path, boot, status, message):
-    client, kit = (snippet(page, "dependency") for page in ("java.md", "testing-java.md"))
+    client, kit = (snippet(page, "dependency") for page in ("java.md", "testing.md"))
     (tmp_path / "pom.xml").write_text(POM.format(boot, client.replace("leasehold-client", STARTER) + kit))
     mvn(tmp_path, "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies")
     (tmp_path / "Main.java").write_text(MAIN)

@@ -24,9 +24,9 @@ IMPORTS += [f"org.springframework.{name}" for name in SPRING.split()]
 
 def write_pages(folder):
     """Both pages have a job of the same name."""
-    programs = snippets("job-java.md", "job", "rehearsal", "payments")
+    programs = snippets("job-plain.md", "job", "rehearsal", "payments")
     programs += [code.replace('"royalties"', '"batch"') for code in snippets("job-spring-batch.md", "job", "rehearsal")]
-    seal = snippet("job-java.md", "seal").replace('"amount"', '"rate"')
+    seal = snippet("job-plain.md", "seal").replace('"amount"', '"rate"')
     programs[0] = programs[0].replace(".execute(", f"{seal}.execute(")
     imports = "".join(f"import {name}.*;" for name in IMPORTS)
     (folder / "Pages.java").write_text(f"package shop; {imports} {' '.join(programs)}")
@@ -39,10 +39,10 @@ def test_pages__settle_two_months_and_send_each_payout_once(place, request, tmp_
     with shop_on("any_mysql", request) as shop:
         shop.query("DROP TABLE payout")
         shop.query("CREATE TABLE payout (id serial PRIMARY KEY, period varchar(20), contract_id int, rate int)")
-        shop.query(snippet("job-java.md", "unique"))
-        shop.query(snippet("job-java.md", "approval"))
+        shop.query(snippet("job-plain.md", "unique"))
+        shop.query(snippet("job-plain.md", "approval"))
         shop.query("INSERT INTO contract (id, rate) VALUES " + ",".join(f"({n + 1}, 70)" for n in range(CONTRACTS)))
-        apply_pages(place, shop.url, "job-java.md", "money.md")
+        apply_pages(place, shop.url, "job-plain.md", "money.md")
         settings = [f"--spring.datasource.url={shop.jdbc_url}", "--spring.batch.job.enabled=false"]
         settings += ["--spring.batch.jdbc.initialize-schema=always", "--logging.level.root=WARN"]
         command = [*JAVA, *JVM_QUICK, "-cp", join([classes, *classpath]), "shop.Guided", *settings]

@@ -97,7 +97,7 @@ def for_today(program, name):
 
 
 def test_django__settles_and_then_sends(place, shop, tmp_path):
-    """The example, with the functions of sender-python.md and a bank that fails in each way."""
+    """The example, with the functions of sender.md and a bank that fails in each way."""
 
     def manage(*words):
         environment = place.environment() | {"SHOP_DATABASE": shop.url, "SHOP_FIRST_MONTH": month}
@@ -105,7 +105,7 @@ def test_django__settles_and_then_sends(place, shop, tmp_path):
 
     project, month = copy_example(tmp_path), last_month()
     (project / "shop/bank.py").write_text(BANK)
-    for name, code in zip(("models", "transfers"), snippets("sender-python.md", "receipt", "returns"), strict=True):
+    for name, code in zip(("models", "transfers"), snippets("sender.md", "model", "returns"), strict=True):
         with (project / f"shop/{name}.py").open("a") as file:
             file.write(code)
     shop.query("DROP TABLE payout")  # the example has its own
@@ -171,7 +171,7 @@ def test_other_python(place, shop, tmp_path, page):
     shop.query("CREATE TABLE payout (id serial PRIMARY KEY, period varchar(10), contract_id int, amount int)")
     shop.query("INSERT INTO contract (id, rate) VALUES " + ", ".join(f"({n + 1}, 70)" for n in range(CONTRACTS)))
     shop.guard(place)
-    program = for_today(snippet("job-python.md", page), f"royalties-{page}")
+    program = for_today(snippet("job-plain.md", page), f"royalties-{page}")
     environment = place.environment() | {"SHOP_URL": url_of(shop, "mysql+pymysql").render_as_string(False)}
     calls = "\nprint(settle_royalties().name, settle_royalties().name)"
     assert "FINISHED ALREADY_FINISHED" in run([*python(), "-c", program + calls], env=environment, cwd=tmp_path)

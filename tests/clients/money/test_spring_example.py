@@ -105,12 +105,12 @@ def add_holds_and_returns(source):
     code = source / "src/main/java/shop"
     old = re.search(r"    @ItemHandler.*?\n    }\n", (code / "Transfers.java").read_text(encoding="utf-8"), re.S)[0]
     jdbc = "@org.springframework.beans.factory.annotation.Autowired org.springframework.jdbc.core.JdbcTemplate jdbc;"
-    replace(code / "Transfers.java", old, jdbc + snippet("sender-java.md", "sender"))
+    replace(code / "Transfers.java", old, jdbc + snippet("sender.md", "sender"))
     replace(code / "Security.java", '"/error"', '"/error", "/returns"')
     imports = "".join(f"import {name}.*;" for name in WEBHOOK_IMPORTS.split())
-    (code / "ReturnController.java").write_text(f"package shop; {imports} {snippet('sender-java.md', 'webhook')}")
+    (code / "ReturnController.java").write_text(f"package shop; {imports} {snippet('sender.md', 'webhook')}")
     for schema in (source / "schema").iterdir():
-        schema.write_text(schema.read_text(encoding="utf-8") + snippet("sender-java.md", "receipt"))
+        schema.write_text(schema.read_text(encoding="utf-8") + snippet("sender.md", "receipt"))
 
 
 def test_once__plays_the_story_and_exits(postgres, kafka, build):

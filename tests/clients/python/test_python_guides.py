@@ -36,7 +36,7 @@ def in_django(stack, place, folder, program):
 
 def test_frameworks(request, place, tmp_path):
     in_atomic, in_session, on_connection, with_asyncpg, with_psycopg = snippets(
-        "python-frameworks.md", "django", "session", "connection", "asyncpg", "psycopg"
+        "python.md", "django", "session", "connection", "asyncpg", "psycopg"
     )
     with shop_on("coordinator", request) as shop, stack_of(shop, "django") as stack:
         contract = shop.contract()
@@ -60,13 +60,13 @@ def test_frameworks(request, place, tmp_path):
 def test_tracing(place):
     setup = "from opentelemetry import trace; from opentelemetry.sdk.trace import TracerProvider\n"
     setup += "trace.set_tracer_provider(TracerProvider())\n"
-    said = run([*python(), "-c", setup + snippet("python-frameworks.md", "tracing")], env=place.environment())
+    said = run([*python(), "-c", setup + snippet("python.md", "tracing")], env=place.environment())
     query = "SELECT traceparent FROM lease.timeline WHERE subject = 'traced-2026-07' AND event = 'finished'"
     assert place.database.value(query) == said.strip()
 
 
 def test_basis(request, place, tmp_path):
-    guarded, view, watched = snippets("python-basis.md", "guard", "view", "watch")
+    guarded, view, watched = snippets("python.md", "guard", "view", "watch")
     with shop_on("mariadb", request) as shop, stack_of(shop, "django") as stack, client_of(place) as client:
         contract = shop.guard(place).contract()
         for program, name in [(guarded, "guarded-2026-07"), (watched, "watched-2026-07")]:

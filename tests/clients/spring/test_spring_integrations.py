@@ -20,7 +20,7 @@ pytestmark = pytest.mark.parametrize("boot", [3, 4])
 
 def junit(boot, folder, classes, environment):
     guides = [snippet("spring.md", "bean"), snippet("shedlock.md", "bean")]
-    guides += snippets("testing-java.md", "spring", "unit")
+    guides += snippets("testing.md", "spring", "unit")
     (folder / "Guides.java").write_text("".join(["package shop;", *(f"import {it}.*;" for it in IMPORTS), *guides]))
     (folder / "schema.sql").write_text('CREATE TABLE bill ("month" text, id int)')
     (folder / "application.properties").write_text(PROPERTIES)
