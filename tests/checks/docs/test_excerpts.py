@@ -1,14 +1,18 @@
 # ctest: LABEL docs TIMEOUT 60
-"""A block that follows a line `<!-- from PATH -->` is an excerpt of that file, apart from its indentation."""
+"""Text that stands in two places has one source.
+
+A block that follows a line `<!-- from PATH -->` is an excerpt of that file, apart from its indentation.
+"""
 
 import re
 import textwrap
 
 import pytest
 
-from pages import PAGES, ROOT
+from pages import PAGES, ROOT, compare, path_of
 
 EXCERPT = re.compile(r"^<!-- from (\S+) -->\n(?:<!-- block \S+ -->\n)?```[a-z]+\n(.*?)^```$", re.M | re.S)
+PASSAGE = re.compile(r"^<!-- begin (\S+) -->\n(.*?)^<!-- end \1 -->$", re.M | re.S)
 
 
 def is_excerpt(block, source):
@@ -31,6 +35,14 @@ def faults_of(page):
 
 def test_every_marked_block__is_in_its_file():
     assert [fault for page in PAGES for fault in faults_of(page)] == []
+
+
+def test_start_pages__share_their_marked_passages():
+    """Django's page is the source. `LEASE_TEST_WRITE=1` copies its passages to Spring's."""
+    passages = PASSAGE.findall(path_of("job-django.md").read_text(encoding="utf-8"))
+    assert len(passages) == path_of("job-spring.md").read_text(encoding="utf-8").count("<!-- begin ") > 0
+    for name, text in passages:
+        compare("job-spring.md", name, text)
 
 
 @pytest.mark.parametrize(
