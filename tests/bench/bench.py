@@ -25,7 +25,7 @@ from kafka import GivenKafka
 from place import Place
 from postgres import GivenPostgres
 from history import history
-from pool import peak_rss_mb, workers
+from pool import items_against_release, peak_rss_mb, workers
 from fence_costs import fence_costs
 from guard import guard
 from line import line
@@ -236,8 +236,8 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "bulk": bulk_costs.bulk, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs, "outbox": outbox, "files": files, "outage": outage} | job_costs.PARTS | transfer_costs.PARTS | example_costs.PARTS
-BY_NAME = ("guard", "bulk", "mysql", "fence", "workers", "ctl", "runs", "outbox", "files", "outage", *job_costs.PARTS, *transfer_costs.PARTS, *example_costs.PARTS)      # run only when asked for
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "bulk": bulk_costs.bulk, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "items": items_against_release, "ctl": ctl, "runs": runs, "outbox": outbox, "files": files, "outage": outage} | job_costs.PARTS | transfer_costs.PARTS | example_costs.PARTS
+BY_NAME = ("guard", "bulk", "mysql", "fence", "workers", "items", "ctl", "runs", "outbox", "files", "outage", *job_costs.PARTS, *transfer_costs.PARTS, *example_costs.PARTS)      # run only when asked for
 
 
 def show(found):
@@ -259,7 +259,7 @@ def main():
     earnest.add_argument("--smoke", action="store_true", help="just enough to see that everything works; the figures mean nothing")
     parser.add_argument("--only", nargs="+", choices=sorted(PARTS), help=f"these parts only (without it: all but {', '.join(BY_NAME)})")
     parser.add_argument("--rounds", type=int, help="how often the sides of a ratio take turns (3)")
-    parser.add_argument("--contracts", type=int, help="the size of a settlement (100000)")
+    parser.add_argument("--contracts", type=int, help="the size of a settlement, and the items of items_vs_release (100000)")
     earnest.add_argument("--case", default="", help="of the examples, only those with this in their label, such as 'Django on MySQL'")
     parser.add_argument("--release", choices=release.VERSIONS, help="the release to compare with (the latest)")
     options = parser.parse_args()

@@ -42,7 +42,7 @@ def add_java_program(source):
 
 
 @contextlib.contextmanager
-def filled_shop(bench, framework, server, sellers, tree=release.ROOT):
+def shop_without_sales(bench, framework, server, sellers, tree=release.ROOT):
     with contextlib.closing(bench.place()) as place, copied_shop(place, framework, SERVERS[server], tree) as shop:
         place.coordinator().start()
         if framework == "spring":
@@ -50,15 +50,19 @@ def filled_shop(bench, framework, server, sellers, tree=release.ROOT):
         else:
             shutil.copy(PROGRAMS / "example.py", shop.source)
         shop.set_up()
-        query, is_mysql = shop.database.admin.query, isinstance(shop.database, OnMysql)
-        if is_mysql:
-            query(f"SET GLOBAL innodb_buffer_pool_size = {2**30}")
+        if isinstance(shop.database, OnMysql):
+            shop.database.admin.query(f"SET GLOBAL innodb_buffer_pool_size = {2**30}")
         add_sellers(shop, sellers)
-        for number in range(SALES_OF_A_SELLER):
-            sale = f"id, 1000 + MOD(id, 97), TIMESTAMP '{shop.month}-{2 + number // 2:02} 12:00:00'"
-            query(f"INSERT INTO sale (seller_id, amount, booked_at) SELECT {sale} FROM seller ORDER BY id")
-        query("ANALYZE TABLE seller, sale" if is_mysql else "VACUUM ANALYZE")
         yield shop
+
+
+def add_sales(shop, count):
+    """Each seller gets that many."""
+    query = shop.database.admin.query
+    for number in range(count):
+        sale = f"id, 1000 + MOD(id, 97), TIMESTAMP '{shop.month}-{2 + number // 2:02} 12:00:00'"
+        query(f"INSERT INTO sale (seller_id, amount, booked_at) SELECT {sale} FROM seller ORDER BY id")
+    query("ANALYZE TABLE seller, sale" if isinstance(shop.database, OnMysql) else "VACUUM ANALYZE")
 
 
 def start_program(shop, **settings):
@@ -106,16 +110,20 @@ def sellers_of(bench):
 
 
 def jobs_of(bench, tree, row):
-    """The first round warms the processes up, and does not count."""
+    """A month with one sale for each seller warms the processes up first."""
     cases = {}
     for label, framework, server in cases_of(bench):
-        with filled_shop(bench, framework, server, sellers_of(bench), tree) as shop:
+        with shop_without_sales(bench, framework, server, sellers_of(bench), tree) as shop:
             programs = {"settle": start_program(shop), "settle_plainly": start_program(shop, **WITHOUT_LEASEHOLD)}
+            add_sales(shop, 1)
+            for verb, ask in programs.items():
+                settle_anew(shop, ask, verb)
+            add_sales(shop, SALES_OF_A_SELLER - 1)
             passes = {verb: [] for verb in programs}
-            for number in range(1 + bench.sizes.rounds):
+            for number in range(bench.sizes.rounds):
                 for verb in in_turn(passes, number):
                     passes[verb].append(settle_anew(shop, programs[verb], verb))
-        cases.setdefault(server, {})[label] = compare(passes["settle"][1:], passes["settle_plainly"][1:])
+        cases.setdefault(server, {})[label] = compare(passes["settle"], passes["settle_plainly"])
         bench.tell(f"  {label}: {cases[server][label][1]}")
     for server, found in cases.items():
         yield worst(f"{row}_{server}_vs_none", found)
@@ -126,7 +134,8 @@ def memory(bench):
     for label, framework, server in cases_of(bench):
         megabytes = []
         for sellers in (sellers_of(bench) // 10, sellers_of(bench)):
-            with filled_shop(bench, framework, server, sellers) as shop:
+            with shop_without_sales(bench, framework, server, sellers) as shop:
+                add_sales(shop, SALES_OF_A_SELLER)
                 megabytes.append(settle_anew(shop, start_program(shop), "settle").megabytes)
         small, large = megabytes
         cases[label] = large / small, f"{large:.0f} MB against {small:.0f}"
@@ -157,7 +166,8 @@ def start_slow_bank(shop):
 
 def time_transfers(bench, framework, server):
     count = sellers_of(bench) // 10
-    with filled_shop(bench, framework, server, count) as shop:
+    with shop_without_sales(bench, framework, server, count) as shop:
+        add_sales(shop, 1)
         times, ask = start_slow_bank(shop), start_program(shop)
         if framework == "django":
             shop.launch("workers", shop.command("leasehold_workers"), shop.environment())

@@ -14,6 +14,7 @@ import threading
 import time
 
 from java_client import JAVA, ROOT, classpath
+from rounds import in_turn, ratio_of
 from waiting import eventually
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -238,6 +239,17 @@ def clients(bench):
         yield f"{language}_vs_c", rate / in_c, f"{rate:,.0f}/s against {in_c:,.0f}/s"
 
 
+def items_against_release(bench):
+    sides, ratios = {"ours": bench, "release": bench.released()}, {}
+    for kind in ("delivery", "cleanup"):
+        seconds = {side: [] for side in sides}
+        for number in range(bench.sizes.rounds):
+            for side in in_turn(sides, number):
+                seconds[side].append(our_seconds(sides[side], 2, bench.sizes.contracts, kind))
+        ratios[kind] = ratio_of(seconds["release"], seconds["ours"])
+    yield "items_vs_release", min(ratios.values())[0], ", ".join(f"{kind} {text}" for kind, (_, text) in ratios.items())
+
+
 def workers(bench):
     items = bench.sizes.items
     rates = {}
@@ -261,8 +273,6 @@ def workers(bench):
             f"{max(rates[name, count] for count in PROCESSES):,.0f}/s ({name})" for name, _, _ in libraries)
         yield from bundled(bench, items, peers)
     if bench.sizes.with_release:
-        old = bench.released()
-        ratios = {kind: our_seconds(old, 2, items, kind) / our_seconds(bench, 2, items, kind) for kind in ("delivery", "cleanup")}
-        yield "items_vs_release", min(ratios.values()), ", ".join(f"{kind} {ratio:.2f}" for kind, ratio in ratios.items())
+        yield from items_against_release(bench)
     yield from clients(bench)
     yield "item_latency_p50_ms", latency_ms(bench, bench.sizes.pings), f"{bench.sizes.pings} items, one at a time"

@@ -12,7 +12,7 @@ HERE = Path(__file__).parent
 SAVED = HERE / "figures.json"
 _DEFINED = tomllib.loads((HERE / "rows.toml").read_text(encoding="utf-8"))
 ROWS = [(name, row.get("aim"), row["better"], row["what"]) for name, row in _DEFINED.items()]
-NEW = {name for name, row in _DEFINED.items() if row.get("is_new")}
+TOPICS = {name: row["topic"] for name, row in _DEFINED.items() if "topic" in row}
 
 
 def load():

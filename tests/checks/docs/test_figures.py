@@ -8,6 +8,16 @@ from pages import ROOT, cell, compare, path_of, table
 
 BENCH = runpy.run_path(str(ROOT / "tests/bench/saved_figures.py"))
 NUMBER = re.compile(r"\d+(?:,\d{3})*(?:\.\d+)?")
+QUESTIONS = {
+    "jobs": "What does protection cost a job?",
+    "transfers": "How fast are transfers sent?",
+    "guards": "What does a guard cost my own writes?",
+    "files": "What does deleting files cost?",
+    "starts": "How long does a run take to start and end?",
+    "items": "How many items can workers finish?",
+    "capacity": "How much can one coordinator do and store?",
+    "operators": "How long does an operator wait?",
+}
 
 
 def shown(value):
@@ -15,21 +25,20 @@ def shown(value):
 
 
 def test_table__has_each_row_as_it_was_saved():
-    measured = [row for row in BENCH["ROWS"] if row[0] not in BENCH["NEW"]]
-    saved, names = BENCH["load"](), [name for name, *_ in measured]
-    assert not BENCH["NEW"] & set(saved), "remove is_new from the rows that have a figure now"
-    assert list(saved) == names, "measure the missing rows with ./dev bench -- --save --only PART"
-    machines = list(dict.fromkeys(row["hardware"] for row in saved.values()))
-    rows = [
-        (
-            f"`{name}`",
-            f"**{shown(row['value'])}** ({better} is better)<br>{cell(row['behind']).replace('; ', '<br>')}",
-            f"{cell(what)}.<br>`{row['command']}` on machine {machines.index(row['hardware']) + 1}",
-        )
-        for (name, _, better, what), row in zip(measured, saved.values(), strict=True)
-    ]
-    legend = "".join(f"- Machine {number}: {text}.\n" for number, text in enumerate(machines, 1))
-    compare("benchmarks.md", "figures", f"{legend}\n{table('| Row | Figure | Method |', rows)}")
+    saved, topics = BENCH["load"](), BENCH["TOPICS"]
+    assert set(topics) <= set(saved), "measure the missing rows with ./dev bench -- --save --only PART"
+    machines = list(dict.fromkeys(saved[name]["hardware"] for name in topics))
+    sections = {topic: [] for topic in QUESTIONS}
+    for name, _, better, what in BENCH["ROWS"]:
+        if name in topics:
+            row = saved[name]
+            figure = f"{shown(row['value'])} ({better} is better)<br>{cell(row['behind']).replace('; ', '<br>')}"
+            method = f"{cell(what)}.<br>`{row['command']}` on machine {machines.index(row['hardware']) + 1}"
+            sections[topics[name]].append((f"`{name}`", figure, method))
+    text = "".join(f"- Machine {number}: {machine}.\n" for number, machine in enumerate(machines, 1))
+    for topic, rows in sections.items():
+        text += f"\n## {QUESTIONS[topic]}\n\n{table('| Row | Figure | Method |', rows)}"
+    compare("benchmarks.md", "figures", text)
 
 
 def test_performance__quotes_only_figures_of_the_rows_that_it_names():
