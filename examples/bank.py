@@ -92,6 +92,7 @@ class Handler(BaseHTTPRequestHandler):
         self.send_response(status)
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(body)))
+        self.send_header("Connection", "close")  # Otherwise Java's client may reuse the closing socket.
         self.end_headers()
         self.wfile.write(body)
 
