@@ -13,7 +13,7 @@
 
 static const struct argument_option options[] = {
     {"problem", 0, "CODE", "only this problem, and not only its first five"},
-    {"application", 0, "NAME", "leave out the problems of other applications; NAME is in its set-up file"},
+    {"application", 0, "NAME", "leave out other applications' kinds and set-ups, and show five entries for each job"},
     {"types", 0, NULL, "list the types of problems, with their severity and alerts"},
     {"limit", 'n', "N", "maximum number of rows (100)"},
     {0},

@@ -141,7 +141,7 @@ static void say_stuck(struct checks *checks, const struct document *row) {
 static void look_at_work(struct checks *checks, struct buf *fine) {
     struct call call = {.command = &command_stuck};
     call_add_option(&call, "application", setup_file_get(&checks->plan.file, "name"));
-    call_add_option(&call, "limit", "1000"); /* That is more than six rows for each type of problem. */
+    call_add_option(&call, "limit", "100000"); /* The query bounds the rows of each problem. */
     ask_command(checks, &call, say_stuck);
     buf_append_text(fine, setup_file_has_outbox(&checks->plan.file) ? "a forwarder reports, and nothing is stuck"
                                                                     : "nothing is stuck");

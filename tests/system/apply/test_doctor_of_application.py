@@ -147,6 +147,17 @@ def test_problems_of_another_application__are_left_out_and_hide_none_of_its_own(
     assert found == [own]
 
 
+@pytest.mark.parametrize("shop", ["postgresql"], indirect=True)
+def test_periods_of_another_job__hide_none_of_its_own(place, shop):
+    shop.write("[application]\nname = {name}\n[jobs]\n")
+    shop.apply(place).check(YES)
+    for lease in [*(f"another/{number}" for number in range(7)), "own/1"]:
+        place.ctl("send", "settlement.report", lease, "holder=a", "code=blocked", "reason=seen", "--wait")
+    found = [row["subject"] for row in all_rows(place, shop) if row["check"] == "blocked"]
+    place.database.query("DELETE FROM lease.period_report")
+    assert "settlement/own/1" in found
+
+
 def all_rows(place, shop):
     return Leasectl.of(place, app_database=shop.owner.url)("doctor", shop.file, "-o", "json").json
 
