@@ -26,7 +26,7 @@ def test_deleter_on_a_server(request, small_place, server, boot, level):
     ("server", "boot", "level"), [("postgresql", 3, "READ_COMMITTED"), ("any_mysql", 4, "REPEATABLE_READ")]
 )
 def test_file_kind_on_a_server(request, small_place, server, boot, level):
-    assert on_a_server(request, small_place, server, boot, level, "FileKindTest") == 9
+    assert on_a_server(request, small_place, server, boot, level, "FileKindTest") == 10
     split = "SELECT count(*) FROM lease.lease WHERE kind = 'files' AND lease ~ '^[0-9]+$'"
     assert small_place.database.query(split) == [(0,)]
 

@@ -10,13 +10,13 @@ from xml.etree import ElementTree
 import pytest
 
 import throttle
+from emulators import emulator, listens
 from file_service import HOSTS, IMPORTS
 from java_client import JAVA
 from kafka import JVM_QUICK, jars
 from pages import snippet
 from processes import Child, free_port, run
 from spring_builds import compile_java, join, libraries, starter
-from test_cloud_storages import emulator, listens
 from waiting import eventually
 
 HIDDEN = ".quarantine/~/{}/9f86d081884c7d659a2feaa0c55ad015"

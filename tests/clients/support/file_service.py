@@ -19,7 +19,7 @@ from cache import cached
 from java_client import JAVA, ROOT
 from kafka import JVM_QUICK, jars
 from outboxes import app_on
-from pages import named_blocks, snippet, snippets
+from pages import named_blocks, snippet
 from processes import run
 from shops import mysql_shop, postgresql_shop
 from spring_builds import OPTIONAL, compile_java, join, libraries, starter
@@ -77,20 +77,24 @@ def django(page, shop, folder, environment):
 
 
 def spring(page, shop, folder, environment):
-    tables = snippet("trash-spring.md", "tables") if page == "trash" else ""
-    names = ["service"] if page == "trash" else ["configuration"]
+    tables = snippet("trash-django.md", "tables") if page == "trash" else ""
     for statement in filter(str.strip, tables.split(";")):
         shop.query(statement)
+    if page == "trash":
+        return spring_host("Host", snippet("trash-django.md", "spring"), shop, folder, environment), ""
+    return spring_host("Documents", snippet("cleanup-spring.md", "configuration"), shop, folder, environment), ""
+
+
+def spring_host(main, code, shop, folder, environment):
+    """Compiles a host with a page's code, and returns its command."""
     imports = "".join(f"import {name}.*;" for name in IMPORTS.split()) + "import java.sql.Connection;"
-    code = "".join(snippets(f"{page}-spring.md", *names))
     (folder / "Page.java").write_text(f"package shop; {imports} {code}")
     needed = starter() + [jar for jar in libraries(4) if not OPTIONAL.search(jar.name) and "batch" not in jar.name]
     needed += sorted(Path(jars(name="s3")).glob("*.jar"))
-    main = "Host" if page == "trash" else "Documents"
     classes = compile_java("files", [HOSTS / f"{main}.java", HOSTS / "Calls.java", folder / "Page.java"], needed)
     environment |= {"SPRING_DATASOURCE_URL": shop.jdbc_url, "LOGGING_LEVEL_ROOT": "WARN"}
     environment |= {"SPRING_JPA_HIBERNATE_DDLAUTO": "update"}
-    return [*JAVA, *JVM_QUICK, "-cp", join([classes, *needed]), f"shop.{main}"], ""
+    return [*JAVA, *JVM_QUICK, "-cp", join([classes, *needed]), f"shop.{main}"]
 
 
 class Host:

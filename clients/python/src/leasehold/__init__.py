@@ -20,7 +20,8 @@ from ._errors import (
 )
 from ._files.columns import Column, Columns
 from ._files.finding import Finding
-from ._files.store import FolderStore, Store
+from ._files.folder import FolderStore
+from ._files.store import Store
 from ._files.urls import url_key
 from ._item import Item
 from ._job.calendar import Calendar, Period

@@ -9,7 +9,7 @@ import threading
 import time
 from collections import Counter, defaultdict
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
-from functools import partial
+from functools import cache, partial
 from typing import Any, NamedTuple, TypeVar
 
 from . import _async, _backend, _frameworks
@@ -18,17 +18,20 @@ from ._batch import Batch, Entry
 from ._db import bridge, outbox, sql
 from ._db.database import Source, check_source
 from ._errors import LeaseError
+from ._files.aliases import Aliases, Survey
 from ._files.columns import Columns
-from ._files.erase import erase
+from ._files.erase import Erasure
 from ._files.finding import Finding
+from ._files.former import adopt
 from ._files.outage import FAILURES, Outage
 from ._files.proof import Proof, StoreUnproved
 from ._files.quarantine import PURGE, Fate, Quarantine
 from ._files.report import Report
 from ._files.restore import Lookout, restore
 from ._files.site import Site
-from ._files.store import Store
-from ._files.usage import find_used
+from ._files.store import Spelling, Store
+from ._files.successors import RECHECK_S, doubt_about
+from ._files.usage import KEYS_PER_QUESTION, find_used
 from ._item import is_undone
 from ._job.transactions import Transactions
 from ._link.kafka import log
@@ -38,8 +41,6 @@ from ._types import DatabaseSource
 T = TypeVar("T")
 Loop = asyncio.AbstractEventLoop | None
 
-_KEYS_PER_QUESTION = 1000  # as in the largest bundle
-
 
 class _Check(NamedTuple):
     sent: set[str]
@@ -48,6 +49,7 @@ class _Check(NamedTuple):
     begun: set[str]
     """Those whose deletion has now begun. The rest have a new delay."""
     remembers: bool
+    aliases: Aliases | None
 
 
 class Deleter:
@@ -95,6 +97,8 @@ class Deleter:
         self._steps = Quarantine(self._store) if self._store else None
         self._proof = Proof(self._steps, quarantine is not None) if self._steps else None
         self._outage, self._lookout = Outage(), Lookout()
+        self._survey = Survey(self._quarantine)
+        self._has_told_of_loss = False
 
     @property
     def counts(self) -> Counter[str]:
@@ -127,14 +131,15 @@ class Deleter:
             return list(restore(site, kind, list(keys)))
 
     def erase(self, kind: str, key: str, *, actor: str, reason: str) -> Finding:
-        """Deletes this file and its quarantined copy now, even if it is in use, and records who asked and why."""
+        """Deletes this file with its copies and versions now, even if it is in use, and records who asked and why."""
         if not (actor.strip() and reason.strip()):
             raise ValueError(say.ERASE_NEEDS_ACTOR())
         with self._site() as site:
-            return erase(site, kind, key, actor, reason, lambda one: self._call_after(one, None))
+            return Erasure(site, kind, key).run(actor, reason, lambda one: self._call_after(one, None))
 
     @contextlib.contextmanager
-    def _site(self) -> Iterator[Site]:
+    def _site(self, aliases: Aliases | None = None) -> Iterator[Site]:
+        """Without the aliases, it makes a survey of its own when it first needs one."""
         if not self._steps or self._is_async:
             raise TypeError("this needs a Deleter with a Store, and an in_use that is no coroutine function")
         columns = self._in_use if isinstance(self._in_use, Columns) else None
@@ -144,15 +149,32 @@ class Deleter:
             with transactions.begin() as opened:
                 yield opened.connection
 
+        survey = cache(lambda: aliases or self._take_survey())
+
         def find_all(keys: list[str]) -> dict[str, str | None]:
-            size, used = len(keys) if columns else _KEYS_PER_QUESTION, dict[str, str | None]()
+            size, used = len(keys) if columns else KEYS_PER_QUESTION, dict[str, str | None]()
             for at in range(0, len(keys), size or 1):
+                find = survey().find_used
                 with begin() as connection:
-                    used |= find_used(keys[at : at + size], lambda asked: self._in_use(connection, asked))
+                    used |= find(keys[at : at + size], lambda asked: self._in_use(connection, asked))
             return used
 
         with contextlib.closing(Transactions(self._database)) as transactions:
             yield Site(self._steps.store, self._steps, begin, find_all, columns, self._quarantine is not None)
+
+    def _take_survey(self) -> Aliases:
+        assert self._store
+        aliases = Aliases(self._store)
+        if isinstance(self._in_use, Columns) and self._store._spelling() is not Spelling.EXACT:
+            with self._site(aliases) as site, site.begin() as connection:
+                aliases.learn(self._in_use._spellings(connection, self._store))
+        return aliases
+
+    def _recent_aliases(self) -> Aliases | None:
+        if not self._store:
+            return None
+        is_in_kit = _backend.current.cluster is not None  # where a week passes at once
+        return self._take_survey() if is_in_kit else self._survey.recent(self._take_survey)
 
     def _handle(self, batch: Batch, loop: Loop) -> None:
         lease = batch._lease
@@ -168,7 +190,8 @@ class Deleter:
             log.warning("%s is put off: %s", lease, outage[1])
             lease.later(*outage)
         first = batch.items[0]
-        if not (lease._is_bundle or first._failure or first.name in check.begun):
+        is_kept = first.name not in check.begun or any(fate.successor for fate in fates)
+        if is_kept and not (lease._is_bundle or first._failure):
             lease.finish({"kept": True})
 
     def _test_store(self, kind: str, keys: list[str]) -> str | None:
@@ -208,7 +231,7 @@ class Deleter:
         rest, failures, may_wait, is_shuffled = list(reversed(batch.items)), 0, True, False
         while rest:
             batch.check()
-            self._restore_ahead(batch)
+            self._restore_ahead(batch, check)
             if fate := self._settle(batch._lease.kind, entry := rest.pop(), check, loop):
                 fates[fate].append(entry.name)
             if fate and fate.name != "kept":
@@ -224,31 +247,33 @@ class Deleter:
                     may_wait = False
         return None
 
-    def _restore_ahead(self, batch: Batch) -> None:
+    def _restore_ahead(self, batch: Batch, check: _Check) -> None:
         if (
             self._quarantine is not None
             and not (self._is_async or _backend.current.outboxes)
             and self._lookout.is_due()
         ):
-            with self._site() as site:
+            with self._site(check.aliases) as site:
                 restored = self._lookout.restore(site, batch._lease.kind, [entry.name for entry in batch.items])
             with self._lock:
                 self._counts += Counter(restored=restored)
 
     def _check(self, batch: Batch, loop: Loop) -> _Check:
         kind, table, purges = batch._lease.kind, outbox.current(), {one.name for one in batch.items if _is_purge(one)}
+        aliases = self._recent_aliases()
+        find = aliases.find_used if aliases else find_used
         with self._transaction(batch, loop) as connection:
             keys = sorted(entry.name for entry in batch.items)
             sent = self._call(connection, loop, lambda one: table.lock_sent(one, kind, keys))
             if not (remembers := self._call(connection, loop, table.remembers)) and self._quarantine is not None:
                 raise LeaseError(say.OUTBOX_TOO_OLD())
-            used = find_used(sorted(sent), lambda keys: _finished(self._in_use(connection, keys), loop))
+            used = find(sorted(sent), lambda keys: _finished(self._in_use(connection, keys), loop))
             unused = sorted(set(sent).difference(used, purges if self._quarantine is None else ()))
             begun = unused and sorted(self._call(connection, loop, lambda one: table.begin_work(one, kind, unused)))
             if self._forget and (last := [key for key in begun if self._quarantine is None or key in purges]):
                 _require_done(_finished(self._forget(connection, last), loop), "forget")
             batch.check()
-        return _Check(set(sent), used, set(begun), remembers)
+        return _Check(set(sent), used, set(begun), remembers, aliases)
 
     def _settle(self, kind: str, entry: Entry, check: _Check, loop: Loop) -> Fate | None:
         """None if nothing was decided."""
@@ -259,10 +284,9 @@ class Deleter:
             outcome = "unknown"
         else:
             try:
-                fate = self._act(entry, check, loop)
-                outcome, reason = fate[:2] if fate else ("kept", "it has a new delay")
-                if outcome in ("kept", "restored"):
-                    log.info("%s/%s is %s: %s", kind, key, outcome, reason or "it is in use")
+                fate = self._act(kind, entry, check, loop)
+                outcome = fate.name if fate else "kept"
+                self._log(f"{kind}/{key}", fate or Fate(outcome, "it has a new delay"))
             except Exception as error:
                 log.warning("%s/%s was not deleted: %r", kind, key, error)
                 entry.fail(error, retry=not isinstance(error, self._permanent))
@@ -271,18 +295,26 @@ class Deleter:
             self._counts[outcome] += 1
         return fate
 
-    def _act(self, entry: Entry, check: _Check, loop: Loop) -> Fate | None:
+    def _act(self, kind: str, entry: Entry, check: _Check, loop: Loop) -> Fate | None:
         key, steps = entry.name, self._steps if self._quarantine is not None else None
         if _is_purge(entry) and not steps:
             raise LeaseError(say.QUARANTINE_OFF())
+        if steps and steps.store._former_place(key):
+            with self._site(check.aliases) as site:
+                adopt(site, kind, key)
         if key in check.used:
-            return steps.keep(key, check.used[key], _is_purge(entry)) if steps else Fate("kept", check.used[key])
+            return self._keep(entry, check.used[key])
         if key not in check.begun:
             return None
+        if (successor := outbox.successor_in(entry.payload)) and self._store and not self._is_async:
+            with self._site(check.aliases) as site:
+                if doubt := doubt_about(site, kind, key, successor):
+                    return self._keep(entry, doubt)._replace(reason=doubt, needs_purge=False, successor=successor)
         fate = steps.remove(key, _is_purge(entry)) if steps else Fate("deleted")
         if not steps:
             with contextlib.suppress(FileNotFoundError):
-                _require_done(_finished(self._delete(key), loop), "delete")
+                file = self._store.canonical_key(key) if self._store else key
+                _require_done(_finished(self._delete(file), loop), "delete")
         if fate.name == "deleted":
             try:
                 self._call_after(key, loop)
@@ -290,6 +322,23 @@ class Deleter:
                 log.warning(say.AFTER_FAILED(key, repr(error)))
                 entry.fail(error, retry=not isinstance(error, self._permanent))
         return fate
+
+    def _keep(self, entry: Entry, reason: str | None) -> Fate:
+        if not self._steps:
+            return Fate("kept", reason)
+        if self._quarantine is None:
+            return self._steps.leave(entry.name, reason)
+        return self._steps.keep(entry.name, reason, _is_purge(entry))
+
+    def _log(self, label: str, fate: Fate) -> None:
+        if fate.is_lost:
+            if not (fate.successor or self._has_told_of_loss):
+                self._has_told_of_loss = True
+                log.warning("%s: %s", label, fate.reason)
+        elif fate.successor:
+            log.warning("%s is kept: %s", label, fate.reason)
+        elif fate.name in ("kept", "restored"):
+            log.info("%s is %s: %s", label, fate.name, fate.reason or "it is in use")
 
     def _call_after(self, key: str, loop: Loop) -> None:
         if self._after:
@@ -304,8 +353,10 @@ class Deleter:
                 table.lock_sent(connection, kind, sorted(key for keys in fates.values() for key in keys))
             purges = sorted(key for fate, keys in fates.items() if fate.needs_purge for key in keys)
             table.store(connection, kind, purges, json.dumps(PURGE), self._quarantine or 0)
+            successors = {key: fate.successor for fate, keys in fates.items() if fate.successor for key in keys}
+            outbox.store_replaced(connection, kind, successors, RECHECK_S)
             for fate in sorted(fates, key=lambda fate: fate.name != "restored"):
-                table.remember(connection, kind, fates[fate], fate.name, fate.reason)
+                table.remember(connection, kind, fates[fate], "deleted" if fate.is_lost else fate.name, fate.reason)
 
         with self._transaction(batch, loop) as connection:
             self._call(connection, loop, write)

@@ -8,7 +8,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.transaction.support.TransactionTemplate;
 import software.amazon.awssdk.services.s3.S3Client;
 
-/** Runs the service of docs/files/trash-spring.md and its worker. See file_service.py for the calls. */
+/** Runs the service of docs/files/trash-django.md and its worker. See file_service.py for the calls. */
 @SpringBootApplication
 class Host {
     @Bean

@@ -1,5 +1,6 @@
 """A model in a cloud's storage, for test_cloud_storages.py. The emulator is at ADDRESS."""
 
+import contextlib
 import importlib
 import io
 import os
@@ -69,6 +70,26 @@ def is_public(name):
         return False
 
 
+def erase(name):
+    return leasehold.django.deleter().erase("files", f"default:{name}", actor="ann", reason="a test")
+
+
+@contextlib.contextmanager
+def answering(decide):
+    """Adds what the emulator of S3 lacks: `decide` gets each request, and can return the status of a refusal."""
+
+    def answer(request, **_):
+        status, body = decide(request), mock.Mock(stream=lambda: [b""])
+        return status and importlib.import_module("botocore.awsrequest").AWSResponse(request.url, status, {}, body)
+
+    events = default_storage.bucket.meta.client.meta.events
+    events.register("before-send.s3", answer)
+    try:
+        yield
+    finally:
+        events.unregister("before-send.s3", answer)
+
+
 class Files(unittest.TestCase):
     def setUp(self):
         self.kit = self.enterContext(leasehold.testing.Kit())
@@ -87,6 +108,7 @@ class Files(unittest.TestCase):
     def test_a_file_is_hidden_restored_and_purged(self):
         self.drop(NAME), self.drop("other.png"), default_storage.save(".quarantine/old.png", ContentFile(b"old"))
         self.assertEqual(self.work(), {"quarantined": 2})
+        self.kit._outboxes.fates["files", "default:old.png"] = "quarantined", None  # as release 0.6.0 has left it
         self.assertRegex("\n".join(stored()), r"(?m)^\.quarantine/~/documents/계약서 1\+1.pdf/[0-9a-f]{32}$")
         self.assertIn(["quarantined", f"default:{NAME}"], command("report_files"))
         with mock.patch.object(settings, "LEASEHOLD_FILES_KEEP", ["documents/*", "old.png"], create=True):
@@ -102,9 +124,73 @@ class Files(unittest.TestCase):
         deleter = leasehold.django.deleter()
         with self.assertNoLogs("leasehold"):
             deleter._proof.require("default:", [f"default:{NAME}"], list, bool)
+            deleter._proof._probe("default:", "default:top.png")  # where Azure drops the dot of its name
         self.assertEqual((stored(), deleter._steps._can_hide), ([NAME], {"default:": True}))
         command("erase_files", f"default:{NAME}", "--actor", "ann", "--reason", "a test")
         self.assertEqual(stored(), [])
+        self.assertEqual("soft-deleted" in erase(NAME).detail, CLOUD == "google")
+        self.assertNotIn("does not list", erase(NAME).detail)
+
+    def test_a_file_stays_for_each_name_that_opens_it(self):
+        for number, form in enumerate(["./{}/a.txt", "{}//a.txt", "{}\\a.txt", "x/../{}/a.txt"]):
+            Member.objects.create(avatar=form.format(number))
+            self.drop(f"{number}/a.txt")
+        self.assertEqual((self.work(), command("report_files")), ({"kept": 4}, []))
+        self.assertEqual({member.avatar.read() for member in Member.objects.all()}, {b"text"})
+        Member.objects.all().delete()
+        self.assertEqual((self.work(), self.work(), stored()), ({"quarantined": 4}, {"deleted": 4}, []))
+
+    def test_the_applications_own_quarantine_folder_is_left_alone(self):
+        own = [default_storage.save(f"quarantine/{name}", ContentFile(b"own")) for name in ("a", "b", "c", "d")]
+        Member.objects.create(avatar=own[0], passport="d")
+        self.drop("a"), self.drop("b"), Member.objects.create(avatar="c", passport="d").delete()
+        self.work(), self.work(), erase("b")
+        self.assertEqual(stored(), own)
+
+    def test_what_an_earlier_release_has_quarantined_is_purged(self):
+        self.drop("a"), self.work()
+        leasehold.django.deleter()._store.delete(f"default:{stored()[0]}")
+        default_storage.save(".quarantine/a", ContentFile(b"text"))
+        self.assertEqual((self.work(), stored()), ({"deleted": 1}, []))
+
+    @on_s3
+    def test_versions_are_erased_or_named(self):
+        def versions():
+            found = default_storage.bucket.object_versions.all()
+            return [version.key for version in found if version.size and "leak" in version.key]
+
+        default_storage.bucket.Versioning().enable()
+        self.addCleanup(default_storage.bucket.Versioning().suspend)
+        default_storage.save("leak.2", ContentFile(b"other"))
+        self.drop("leak"), self.work(), self.work()
+        with answering(lambda request: 403 if "versionId" in request.url else None), self.assertLogs("leasehold"):
+            self.assertRegex(str(erase("leak")), r"^failed.*~/leak/.*default:leak \(version .*\[copies_remain]")
+        self.assertEqual((erase("leak").type, versions()), ("erased", [f"{ROOT}leak.2"]))
+
+    @on_s3
+    def test_an_erasure_says_that_it_may_not_list_versions(self):
+        self.drop("a")
+        with answering(lambda request: 403 if "?versions" in request.url else None):
+            self.assertRegex(str(erase("a")), "^erased.*any old versions remain")
+
+    @on_s3
+    def test_a_file_with_the_customers_key_is_moved_and_erased(self):
+        def require_key(request):
+            needs_key, ending = "secret" in request.url, "server-side-encryption-customer-key"
+            headers = {"HEAD": [f"x-amz-{ending}"], "PUT": [f"x-amz-{ending}", f"x-amz-copy-source-{ending}"]}
+            return (
+                400 if any((name in request.headers) != needs_key for name in headers.get(request.method, ())) else None
+            )
+
+        key = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "k" * 32}
+        for storage in default_storage, storages["private"]:
+            self.drop("older")
+            with mock.patch.dict(storage.object_parameters, key):
+                Member.objects.create(passport=storage.save("secret", ContentFile(b"text"))).delete()
+                with answering(require_key):
+                    self.assertEqual(self.work(), {"quarantined": 2})
+                    command("restore_files", "default:secret")
+                    self.assertEqual((erase("secret").type, erase("older").type, stored()), ("erased", "erased", []))
 
     @on_s3
     def test_a_file_comes_back_with_its_access(self):

@@ -252,6 +252,18 @@ abstract class FileKindTest {
         }
 
         @Test
+        void keepsTheFileOfARenamedRowAmongReplacedOnes() throws Exception {
+            persist(1, put("draft"), post -> post.images.add(put("replaced")));
+            edit(1, post -> {
+                post.cover = CDN + "최종";
+                post.images.set(0, put("new"));
+            });
+            assertEquals(2, count("due_at > CURRENT_DATE + INTERVAL '5' DAY"));
+            endDelays();
+            assertEquals(Set.of("draft", "new", ".quarantine/replaced"), stored());
+        }
+
+        @Test
         void bringsAFileBackForANewReference() throws Exception {
             persist(1, put("first"), post -> { });
             edit(1, post -> post.cover = null);

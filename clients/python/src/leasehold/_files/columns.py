@@ -13,6 +13,7 @@ from . import catalog
 from .catalog import Place
 from .mentions import Mentions, like_pattern, text_in
 from .scope import Scope, warn_once
+from .store import UNTIDY_PATTERNS, Spelling, Store
 from .urls import Urls
 
 _NAMES_PER_QUERY = 1000  # for more, one pass over the column is cheaper than many that may lack an index
@@ -108,6 +109,17 @@ class Column:
                     values = list(_values(connection, place, place.value, f"{order} LIMIT {_SAMPLE}"))
                     yield from filter(None, map(self._key_in, values))
 
+    def _unusual(self, connection: sql.Connection, scope: Scope, spelling: Spelling) -> Iterator[str]:
+        """The names that a store with this spelling may change."""
+        for place in self._select(connection, scope) if spelling is not Spelling.EXACT else ():
+            if place.obstacle or place.sort in ("scalar", "bytes") or not self._is_key(place):
+                continue
+            if self._key or spelling is Spelling.ANY:
+                names = filter(None, map(self._key_in, _values(connection, place, place.value)))
+                yield from filter(spelling.may_change, names)
+            else:
+                yield from _untidy(connection, place)
+
     def _key_in(self, value: str) -> str | None:
         try:
             return self._key(value) if self._key else value
@@ -145,6 +157,12 @@ class Columns:
         """All that `_named_in_columns` could find, in one pass."""
         return (use for column in self._columns for use in column._uses(connection, self._scope))
 
+    def _spellings(self, connection: sql.Connection, store: Store) -> Iterator[tuple[str, str]]:
+        """The names in the columns that may differ from their files' keys, each with that key."""
+        for column in self._columns:
+            for name in column._unusual(connection, self._scope, store._spelling()):
+                yield name, store.canonical_key(name)
+
     def _labels(self, connection: sql.Connection) -> set[str]:
         return {place.label for column in self._columns for place in column._places(connection)}
 
@@ -178,6 +196,14 @@ def _texts(connection: sql.Connection, place: Place, patterns: list[str], keys: 
     text, table = place.text.replace("%", "%%"), place.table.replace("%", "%%")
     query = f"SELECT {text} FROM {table} WHERE " + " OR ".join([f"{text} LIKE %s"] * len(patterns))
     return _decoded(place, stream(connection, query, patterns), keys)
+
+
+def _untidy(connection: sql.Connection, place: Place) -> Iterator[str]:
+    value, table = place.value.replace("%", "%%"), place.table.replace("%", "%%")
+    is_postgresql = sql.dialect(sql.driver_of(connection)) == sql.POSTGRESQL
+    compared = f'{value}::text COLLATE "C"' if is_postgresql else value  # a lenient collation has no LIKE there
+    condition = " OR ".join([f"{compared} LIKE %s ESCAPE '!'"] * len(UNTIDY_PATTERNS))
+    return _decoded(place, stream(connection, f"SELECT {value} FROM {table} WHERE {condition}", UNTIDY_PATTERNS), ())
 
 
 def _decoded(place: Place, rows: Iterable[Any], keys: Sequence[str]) -> Iterator[str]:

@@ -13,6 +13,8 @@ from typing import IO, Any
 from .. import _say as say
 from .._db import outbox
 from .._outbox import Outbox, is_key
+from .aliases import Aliases
+from .derived import Originals
 from .finding import Finding
 from .mentions import Mentions, readings
 from .site import PAGE, Site
@@ -26,6 +28,7 @@ class Orphans:
         self._unnamed, self._values, self._strays = (
             files.enter_context(tempfile.TemporaryFile("w+")) for _ in range(3)
         )
+        self._originals = Originals(files.enter_context(tempfile.TemporaryFile("w+")))
         self._used = Counter[str]()
 
     def add(self, key: str, size: int, is_old: bool | None) -> None:
@@ -37,25 +40,41 @@ class Orphans:
         _write(self._strays, key, size, None)
 
     def add_used(self, key: str) -> None:
-        self._used[self._folder_of(key, self._used)] += 1
+        name = self._site.store._name_of(key)
+        self._used[self._folder_of(name, self._used)] += 1
+        self._originals.add(name)
+
+    def add_queued(self, key: str) -> None:
+        """It may come back, and would then need its thumbnails."""
+        self._originals.add(self._site.store._name_of(key))
 
     def add_value(self, value: str, label: str, is_unmatched: bool) -> None:
         """A checked column's value that is more than a key of the store. An unmatched one leads to no file there."""
         _write(self._values, value, label, is_unmatched)
 
-    def judge(self) -> Iterator[Finding]:
+    def judge(self, aliases: Aliases) -> Iterator[Finding]:
         unnamed, name_of = _read(self._unnamed), self._site.store._name_of
+        spelling = self._site.store._spelling()
         while page := list(itertools.islice(unnamed, PAGE)):
-            labels, bases = self._search([name_of(key) for key, _, _ in page])
+            names = [name_of(key) for key, _, _ in page]
+            labels, bases = self._search(names)
+            originals = self._originals.find(names)
             for key, size, is_old in page:
                 if label := labels.get(name := name_of(key)):
                     text = say.MENTIONED_BUT_LEAVING(label) if is_old is None else say.MENTIONED_BY(label)
                     yield Finding("mentioned", key, size, text)
                 if label or is_old is None:
                     continue
+                if name in originals:
+                    yield Finding("derived", key, size, say.DERIVED_FROM(originals[name]))
+                    continue
                 yield Finding("orphan", key, size, "older than the delay" if is_old else "newer than the delay")
                 if is_old:
                     doubt = "a row may name it in another spelling" if _base_of(name) in bases else None
+                    if aliases.is_target(key):
+                        doubt = "a link leads to it, and must be purged first"
+                    if spelling.may_change(name) and self._site.store.canonical_key(key) != key:
+                        doubt = "the store opens another file under this name"
                     _write(self._strays, key, size, doubt)
 
     def _search(self, names: list[str]) -> tuple[dict[str, str], set[str]]:
@@ -73,7 +92,7 @@ class Orphans:
         counts, sizes = Counter[str](), Counter[str]()
         for key, size, doubt in self._under(prefix, undeclared):
             if not doubt:
-                counts[folder := self._folder_of(key, counts)] += 1
+                counts[folder := self._folder_of(self._site.store._name_of(key), counts)] += 1
                 sizes[folder] += size
         for folder, count in sorted(counts.items()):
             text = say.FOLDER_OF_UPLOADS if self._has_uploads(folder) else say.FOLDER_OF_OTHERS
@@ -100,9 +119,8 @@ class Orphans:
                 doubt = "an undeclared column names it" if name in undeclared else doubt
                 yield key, size, doubt or (None if is_key(key) else "the outbox cannot hold its key")
 
-    def _folder_of(self, key: str, known: Counter[str]) -> str:
+    def _folder_of(self, name: str, known: Counter[str]) -> str:
         """A field's folder, or else the topmost. With a folder for each user, the rest are counted together."""
-        name = self._site.store._name_of(key)
         top, slash, _ = name.partition("/")
         folder = next((one for one in self._uploads if name.startswith(one)), top + slash if slash else "(top)")
         return folder if folder in known or len(known) < _FOLDERS_MAX else "(others)"

@@ -59,7 +59,7 @@ class Proof:
     def _find(self, keys: list[str]) -> str | None:
         """A store may refuse to look for a value that is no key."""
         errors = 0
-        for key in keys:
+        for key in map(self._store.canonical_key, keys):
             try:
                 if self._store.exists(key) or (self._is_on and self._quarantine.copies_of(key)):
                     return key
@@ -73,7 +73,8 @@ class Proof:
     def _probe(self, prefix: str, beside: str) -> None:
         """It lies beside a real file, because a policy may allow only some folders."""
         folder, slash, _ = beside.removeprefix(prefix).rpartition("/")
-        key, step = f"{prefix}{folder}{slash}.leasehold-probe-{secrets.token_hex(8)}", "move"
+        key = self._store.canonical_key(f"{prefix}{folder}{slash}.leasehold-probe-{secrets.token_hex(8)}")
+        step = "move"
         try:
             self._store.put_probe(key)
         except NotImplementedError:

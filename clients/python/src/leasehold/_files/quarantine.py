@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from .. import _say as say
 from .._link.kafka import log
-from .store import HIDDEN, QUARANTINE, Store
+from .store import HIDDEN, LINKS_MAX, QUARANTINE, Store
 
 PURGE = {"leasehold.purge": True}
 """The payload of the outbox's row that ends a quarantine."""
@@ -21,6 +21,10 @@ class Fate(NamedTuple):
     name: str
     reason: str | None = None
     needs_purge: bool = False
+    successor: str | None = None
+    """The file is kept for this key's sake, and is checked again later."""
+    is_lost: bool = False
+    """The worker would have kept the file, but it is gone."""
 
 
 def original_of(key: str, prefix: str = "") -> str | None:
@@ -37,16 +41,26 @@ class Quarantine:
     def keep(self, key: str, reason: str | None, is_purge: bool) -> Fate:
         """A copy never replaces a file that has its key now, and still waits for its purge."""
         if not (copies := self.copies_of(key)):
-            return Fate("kept", reason)
-        if not self.store.exists(key):
+            return self.leave(key, reason)
+        if not self.store.exists(self.store.canonical_key(key)):
             self.bring_back(key, copies)
             return Fate("restored", reason)
         if is_purge:
             self.delete(copies)
         return Fate("kept", reason, needs_purge=not is_purge)
 
-    def remove(self, key: str, is_purge: bool) -> Fate:
-        is_there, copies = self.store.exists(key), self.copies_of(key)
+    def leave(self, key: str, reason: str | None) -> Fate:
+        """The fate of a file in use that needs no move."""
+        try:
+            is_lost = not (self.store.exists(self.store.canonical_key(key)) or self.copies_of(key))
+        except Exception as error:  # the worker may only be allowed to delete
+            log.debug("the store does not say whether it has %s: %r", key, error)
+            is_lost = False
+        return Fate("kept", say.FILE_LOST(reason or "your check") if is_lost else reason, is_lost=is_lost)
+
+    def remove(self, name: str, is_purge: bool) -> Fate:
+        key = self.store.canonical_key(name)
+        is_there, copies = self.store.exists(key), self._copies(key, name)
         if is_purge:
             self.delete(copies)
             return Fate("kept", "it is in the store again") if is_there else Fate("deleted")
@@ -54,14 +68,23 @@ class Quarantine:
             self.put_away(key, copies)
         return Fate("quarantined", None if is_there or copies else "the store did not have it", True)
 
-    def copies_of(self, key: str) -> list[str]:
+    def copies_of(self, name: str) -> list[str]:
         """The newest comes first. There are several only after a crash, or if two workers had the key."""
-        return self._hidden_copies(key) + list(filter(self.store.exists, [self._place(QUARANTINE, key)]))
+        return self._copies(self.store.canonical_key(name), name)
+
+    def versions_of(self, key: str) -> list[tuple[str, str]]:
+        """Those of the file, and of each copy that it has ever had."""
+        prefix, places = self.store._prefix_of(key), (key, self._place(QUARANTINE, key), f"{self._place(HIDDEN, key)}/")
+        listed = {pair for place in places for pair in self.store.stored_versions(place)}
+        return sorted((found, version) for found, version in listed if key in (found, original_of(found, prefix)))
+
+    def new_place(self, key: str) -> str:
+        return f"{self._place(HIDDEN, key)}/{secrets.token_hex(16)}"
 
     def put_away(self, key: str, copies: list[str]) -> None:
         """It takes the place of an older copy, so that two workers with one key never delete each other's."""
         prefix, plain = self.store._prefix_of(key), self._place(QUARANTINE, key)
-        new = f"{self._place(HIDDEN, key)}/{secrets.token_hex(16)}" if self._can_hide.get(prefix, True) else plain
+        new = self.new_place(key) if self._can_hide.get(prefix, True) else plain
         place = min((one for one in copies if one != plain), default=new)
         try:
             self.store.move(key, place)
@@ -76,13 +99,28 @@ class Quarantine:
             self.store.move(place, place := plain)
         self.delete([one for one in copies if one != place])
 
-    def bring_back(self, key: str, copies: list[str]) -> None:
-        self.store.move(copies[0], key)
-        self.delete(copies[1:])
+    def bring_back(self, name: str, copies: list[str]) -> None:
+        """A link comes back with the file to which it leads."""
+        key = self.store.canonical_key(name)
+        for _ in range(LINKS_MAX + 1):
+            self.store.move(copies[0], key)
+            self.delete(copies[1:])
+            targets = self.store._targets_of(key)
+            if not targets or self.store.exists(key := targets[-1]) or not (copies := self.copies_of(key)):
+                return
 
     def delete(self, copies: list[str]) -> None:
         for copy in copies:
             self.store.delete(copy)
+
+    def _copies(self, key: str, name: str) -> list[str]:
+        """Up to release 0.7.0, a file was put away under the name that its row had."""
+        has_own_place = name != key and {"", ".", ".."}.isdisjoint(self.store._name_of(name).split("/"))
+        keys = [key, name] if has_own_place else [key]
+        plain = (self._place(QUARANTINE, spelled) for spelled in keys)
+        return [copy for spelled in keys for copy in self._hidden_copies(spelled)] + list(
+            filter(self.store.exists, plain)
+        )
 
     def _hidden_copies(self, key: str) -> list[str]:
         try:

@@ -7,23 +7,44 @@ import tempfile
 import time
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, TypeVar
+from typing import IO, Any, TypeVar
 
 from .. import _say as say
 from .._db import outbox
 from .._errors import LeaseError
 from .._outbox import Outbox
+from .aliases import Aliases
 from .columns import Columns, Use
 from .finding import Finding
 from .mentions import Sieve, stem_of
 from .orphans import Orphans
 from .search import Search
 from .site import PAGE, Site
+from .successors import doubt_about
 
 T = TypeVar("T")
 _PARTS, _USED_SAMPLE, _PROGRESS_EVERY, _KEYS_PER_CHECK, _MANY = 128, 10_000, 50_000, 1000, 10
+_ROWS_PER_LINE = 50
 _OBJECT, _COPY, _QUEUED, _ROW, _USE, _MENTION = range(6)
 Facts = dict[int, Any]
+
+
+class _Part:
+    """Rows in a temporary file. One call of JSON for many rows is several times as fast as one for each."""
+
+    def __init__(self, file: IO[str]) -> None:
+        self._file = file
+        self._unwritten: list[Any] = []
+
+    def add(self, row: list[object]) -> None:
+        self._unwritten.append(row)
+        if len(self._unwritten) == _ROWS_PER_LINE:
+            self._file.write(json.dumps(self._unwritten) + "\n")
+            self._unwritten = []
+
+    def read(self) -> Iterator[Any]:
+        self._file.seek(0)
+        return itertools.chain(itertools.chain.from_iterable(map(json.loads, self._file)), self._unwritten)
 
 
 class Report:
@@ -36,16 +57,20 @@ class Report:
         self._unreadable: list[Finding] = []
         self._counts_elsewhere, self._bytes_elsewhere = Counter[str](), Counter[str]()
         self._columns = site.columns or Columns()
+        self._spelling = site.store._spelling()
         with site.begin() as connection:
+            self._successors = outbox.current().successors(connection, kind)
+            self._unlisted_successors = set(self._successors.values())
             self._sieve = Sieve() if self._columns._has_texts(connection) else None
 
     def run(self, queue: str | None, confirm: Callable[[int], bool]) -> Iterator[Finding]:
         with contextlib.ExitStack() as files:
-            self._parts = [files.enter_context(tempfile.TemporaryFile("w+")) for _ in range(_PARTS)]
+            self._parts = [_Part(files.enter_context(tempfile.TemporaryFile("w+"))) for _ in range(_PARTS)]
             self._orphans = Orphans(self._site, self._columns._upload_folders(), files)
             self._read_store()
+            self._aliases = Aliases(self._site.store)
             self._read_database()
-            for finding in itertools.chain(self._compare(), self._orphans.judge()):
+            for finding in itertools.chain(self._compare(), self._orphans.judge(self._aliases)):
                 self._counts[finding.type] += 1
                 self._bytes[finding.type] += finding.size or 0
                 yield finding
@@ -53,15 +78,9 @@ class Report:
             search = Search(self._used_names, self._unused_names, self._site.begin)
             yield from search.run(self._columns, self._progress)
             yield from self._orphans.by_folder(queue or "", search.found)
-            for name in (
-                "used",
-                "queued",
-                "quarantined",
-                "orphan",
-                *["mentioned"] * bool(self._counts["mentioned"]),
-                "missing",
-            ):
-                yield Finding("total", name, self._bytes[name], str(self._counts[name]))
+            for name in "used", "queued", "quarantined", "orphan", "derived", "mentioned", "missing":
+                if self._counts[name] or name not in ("derived", "mentioned"):
+                    yield Finding("total", name, self._bytes[name], str(self._counts[name]))
             if queue is not None:
                 self._refuse_in_doubt(search)
                 yield from self._orphans.queue(self._outbox, queue, search.found, self._delay, confirm)
@@ -86,6 +105,7 @@ class Report:
                 self._note(original, _COPY, size)
             elif not is_static(key):
                 self._note(key, _OBJECT, [size, changed <= old])
+            self._unlisted_successors.discard(key)
             is_empty = False
         if is_empty:
             raise LeaseError(say.STORE_EMPTY())
@@ -94,7 +114,7 @@ class Report:
         """The columns come last, when the sieve has every name."""
         with self._site.begin() as connection:
             for key in self._counted(outbox.current().keys(connection, self._outbox.kind), "queued keys"):
-                self._note(key, _QUEUED, True)
+                self._note(self._key_of(key), _QUEUED, True)
             for use in self._counted(self._columns._uses(connection), "rows"):
                 self._note_use(use)
 
@@ -108,9 +128,13 @@ class Report:
         elif sort == "foreign":
             self._orphans.add_value(value, place.label, True)
         else:
-            self._note(value, _ROW if sort == "key" else _USE, [place.is_own, place.label])
+            self._note(self._key_of(value), _ROW if sort == "key" else _USE, [place.is_own, place.label])
             if sort == "possible key":
                 self._orphans.add_value(self._site.store._name_of(value), place.label, False)
+
+    def _key_of(self, name: str) -> str:
+        store = self._site.store
+        return store.canonical_key(name) if self._spelling.may_change(store._name_of(name)) else name
 
     def _note(self, key: str, fact: int, value: object) -> None:
         """A key's facts go to the same part as the mentions of its name."""
@@ -120,7 +144,7 @@ class Report:
         self._write(stem, [key, fact, value])
 
     def _write(self, stem: str, row: list[object]) -> None:
-        self._parts[hash(stem) % _PARTS].write(json.dumps(row) + "\n")
+        self._parts[hash(stem) % _PARTS].add(row)
 
     def _counted(self, things: Iterable[T], name: str) -> Iterator[T]:
         count = 0
@@ -146,11 +170,10 @@ class Report:
                 yield from self._check(doubtful)
         yield from self._check(doubtful)
 
-    def _facts_in(self, part: Any) -> Iterator[tuple[str, Facts]]:
-        part.seek(0)
+    def _facts_in(self, part: _Part) -> Iterator[tuple[str, Facts]]:
         found: dict[str, Facts] = defaultdict(dict)
         mentions: dict[str, Facts] = defaultdict(dict)
-        for key, fact, value in map(json.loads, part):
+        for key, fact, value in part.read():
             facts = (mentions if fact == _MENTION else found)[key]
             facts.setdefault(fact, value)
             if fact in (_ROW, _USE, _MENTION):
@@ -163,6 +186,10 @@ class Report:
 
     def _check(self, doubtful: dict[str, Facts]) -> Iterator[Finding]:
         used = (self._columns._named_in_code if self._site.columns else self._site.find_used)(list(doubtful))
+        linked = [key for key in doubtful if key not in used and self._aliases.is_linked(key)]
+        if linked and self._site.columns:
+            # A column gives no reason if only its lenient collation matches, and then the row opens another file.
+            used = {**used, **{key: why for key, why in self._site.find_used(linked).items() if why}}
         for key, facts in doubtful.items():
             yield from self._judge(key, facts, key in used, used.get(key))
         doubtful.clear()
@@ -176,6 +203,10 @@ class Report:
             self._counts["used"] += 1
             self._bytes["used"] += size
             self._orphans.add_used(key)
+        elif _QUEUED in facts:
+            targets = self._site.store._targets_of(key) if key in self._aliases.link_keys else []
+            for needed in key, *targets:
+                self._orphans.add_queued(needed)
         if _COPY in facts and _QUEUED not in facts:
             self._orphans.add_copy(key, facts[_COPY])
         use = f"in use by {reason}" if reason else "in use"
@@ -183,19 +214,27 @@ class Report:
             wait = "waits for its purge" if _QUEUED in facts else "no purge is queued"
             yield Finding("quarantined", key, facts[_COPY], f"{use}: restore it" if is_used and size is None else wait)
         elif _QUEUED in facts:
-            end = "quarantined" if self._site.has_quarantine else "deleted"
-            yield Finding("queued", key, size, f"would be kept: {use}" if is_used else f"would be {end}")
+            yield Finding("queued", key, size, f"would be kept: {use}" if is_used else self._verdict_on_unused(key))
         if not is_used and facts.keys() & {_OBJECT, _COPY}:
             self._orphans.add(key, facts.get(_COPY, size), None if facts.keys() & {_COPY, _QUEUED} else is_old)
         if _ROW in facts and not facts.keys() & {_OBJECT, _COPY}:
             self._orphans.add_value(self._site.store._name_of(key), facts[_ROW][1], True)
             if self._is_missing(key):
                 yield Finding("missing", key, None, use)
+        elif key in self._aliases.link_keys and facts.keys() >= {_ROW, _OBJECT} and self._is_missing(key):
+            yield Finding("missing", key, None, use)
+
+    def _verdict_on_unused(self, key: str) -> str:
+        successor = self._successors.get(key, "")
+        is_suspect = successor in self._unlisted_successors or successor in self._aliases.link_keys
+        if is_suspect and (doubt := doubt_about(self._site, self._outbox.kind, key, successor)):
+            return f"would be kept: {doubt}"
+        return "would be quarantined" if self._site.has_quarantine else "would be deleted"
 
     def _is_missing(self, key: str) -> bool:
         """It may have been uploaded since the listing. A store may refuse to look for a value that is no key."""
         with contextlib.suppress(Exception):
-            return not self._site.store.exists(key)
+            return not self._site.store._can_open(key)
         return True
 
     def _refuse_in_doubt(self, search: Search) -> None:

@@ -10,6 +10,7 @@ from .._errors import TooLate
 from .._link.kafka import log
 from .._outbox import Outbox
 from .finding import Finding
+from .former import adopt
 from .site import PAGE, Site
 from .store import QUARANTINE
 
@@ -18,7 +19,7 @@ _LOOK_S, _REST_MAX_S, _IDLE_S = 2, 5, 10
 
 def restore(site: Site, kind: str, named: list[str]) -> Iterator[Finding]:
     for key in named:
-        yield _restore_one(site, kind, key, "an operator named it")
+        yield _restore_one(site, kind, key, "an operator named it", is_named=True)
     unread: list[Finding] = []
 
     def skip(folder: str, error: Exception) -> None:
@@ -32,15 +33,17 @@ def restore(site: Site, kind: str, named: list[str]) -> Iterator[Finding]:
 
 def _restore_used(site: Site, kind: str, keys: list[str]) -> Iterator[Finding]:
     for key, reason in sorted(site.find_used(keys).items()):
-        if not site.store.exists(key):
+        if not site.store.exists(site.store.canonical_key(key)):
             yield _restore_one(site, kind, key, reason)
 
 
-def _restore_one(site: Site, kind: str, key: str, reason: str | None) -> Finding:
+def _restore_one(site: Site, kind: str, name: str, reason: str | None, is_named: bool = False) -> Finding:
     """The key's lock keeps a purge away meanwhile."""
+    key = site.store.canonical_key(name)
     try:
+        adopt(site, kind, key, is_named)
         with site.begin() as connection:
-            if not (copies := site.quarantine.copies_of(key)):
+            if not (copies := site.quarantine.copies_of(name)):
                 return Finding("failed", key, None, "it is not in the quarantine")
             if site.store.exists(key):
                 return Finding("failed", key, None, say.KEY_TAKEN())

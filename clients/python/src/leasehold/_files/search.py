@@ -5,6 +5,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager
 
+from .. import _say as say
 from .._db import sql
 from .._db.stream import stream
 from . import catalog
@@ -60,6 +61,6 @@ class Search:
             self.naming_unused[place.label] = not obstacle
         if names:
             verb = "contains" if contains else "holds"
-            yield Finding("column", place.label, None, f"{verb} {len(names)} of the names, such as {min(names)}")
+            yield Finding("column", place.label, None, say.COLUMN_FOUND(verb, len(names), min(names)))
         if obstacle:
             yield Finding("unsearched", place.label, None, obstacle)

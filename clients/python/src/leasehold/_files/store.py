@@ -1,21 +1,38 @@
 """Where the files are."""
 
 import abc
-import contextlib
+import enum
 import os
-import shutil
-from collections.abc import Callable, Iterable, Iterator
-from datetime import datetime, timezone
-from pathlib import Path
-
-from .. import _say as say
-from .._link.kafka import log
+from collections.abc import Callable, Iterable
+from datetime import datetime
 
 QUARANTINE = ".quarantine/"
 HIDDEN = f"{QUARANTINE}~/"
 """Below it, each key is a folder, in which its file has a random name."""
 Listed = tuple[str, int, datetime]
 Skip = Callable[[str, Exception], object]
+UNTIDY_PATTERNS = ".%", "/%", "%.", "%/", "%./%", "%//%", "%\\%"
+"""What `is_untidy` finds, for LIKE."""
+SOFT_DELETED = "soft-deleted"
+"""It stands for the id of a version that only the end of its retention removes."""
+LINKS_MAX = 8
+"""So many links in a row are followed, which also ends a circle."""
+
+
+class Spelling(enum.IntEnum):
+    """Which names a store may change before it opens a file."""
+
+    EXACT = 0
+    PATHS = 1
+    """Only untidy ones, and those that lead through a link."""
+    ANY = 2
+
+    def may_change(self, name: str) -> bool:
+        return is_untidy(name) if self is Spelling.PATHS else self is Spelling.ANY
+
+
+def is_untidy(name: str) -> bool:
+    return "./" in name or "//" in name or "\\" in name or name.strip("./") != name
 
 
 class Store(abc.ABC):
@@ -40,6 +57,53 @@ class Store(abc.ABC):
     def put_probe(self, key: str) -> None:
         """Creates a small object, with which a worker tests the quarantine before it moves a real file. Optional."""
         raise NotImplementedError
+
+    def canonical_key(self, name: str) -> str:
+        """The key under which `objects` lists the file that this name opens, whether or not the file exists.
+
+        Override it if several names open one file. It must be quick, and return a name that it refuses unchanged.
+        """
+        return name
+
+    def stored_versions(self, prefix: str) -> Iterable[tuple[str, str]]:
+        """The key and id of each version with content whose key begins so, for an erasure. Optional."""
+        raise NotImplementedError("it has no method stored_versions")
+
+    def delete_stored_version(self, key: str, version: str) -> None:
+        """Deletes one of `stored_versions` for good."""
+        raise NotImplementedError("it has no method delete_stored_version")
+
+    def _spelling(self) -> Spelling:
+        return Spelling.EXACT if type(self).canonical_key is Store.canonical_key else Spelling.ANY
+
+    def _target_of(self, _key: str) -> str | None:
+        """If this is a link: the key to which it leads, or an absolute path outside the store."""
+        return None
+
+    def _links(self) -> Iterable[tuple[str, str]]:
+        """Each link with its target, also those in the quarantine. A folder's key ends with a slash."""
+        return ()
+
+    def _targets_of(self, key: str) -> list[str]:
+        """The further objects that opening this key needs. The last one has the content."""
+        targets: list[str] = []
+        while len(targets) < LINKS_MAX and (target := self._target_of(key)):
+            if target.endswith("/") or os.path.isabs(target):
+                break
+            targets.append(key := target)
+        return targets
+
+    def _can_open(self, name: str) -> bool:
+        key = self.canonical_key(name)
+        return all(map(self.exists, [key, *self._targets_of(key)]))
+
+    def _may_be_one_file(self, _key: str, _other: str) -> bool:
+        """For two keys that differ only in a way that some stores ignore."""
+        return True
+
+    def _former_place(self, _key: str) -> str | None:
+        """Where release 0.6.0 has quarantined the file, if the application can have a file of its own there."""
+        return None
 
     def _prefixes(self) -> list[str]:
         """A store that joins several tells them apart by the beginning of a key."""
@@ -67,81 +131,3 @@ class Store(abc.ABC):
     def _is_blank(self, _prefix: str) -> bool:
         """Whether it looks as a mount point does without its volume."""
         return False
-
-
-class FolderStore(Store):
-    """A folder of a file system. Only its owner can enter the quarantine, so a web server's user cannot."""
-
-    def __init__(self, path: str | os.PathLike[str]) -> None:
-        self._root = Path(os.path.abspath(path))
-
-    def delete(self, key: str) -> None:
-        self._path(key).unlink(missing_ok=True)
-        self._prune(key)
-
-    def exists(self, key: str) -> bool:
-        with contextlib.suppress(FileNotFoundError, NotADirectoryError):
-            (path := self._path(key)).lstat()
-            return not os.path.isdir(path)
-        self._root.stat()  # a volume that is missing has not lost the file
-        return False
-
-    def move(self, source: str, target: str) -> None:
-        (self._root / QUARANTINE).mkdir(0o700, exist_ok=True)
-        (path := self._path(target)).parent.mkdir(parents=True, exist_ok=True)
-        shutil.move(self._path(source), path)
-        self._prune(source)
-
-    def put_probe(self, key: str) -> None:
-        (path := self._path(key)).parent.mkdir(parents=True, exist_ok=True)
-        path.write_text("A test of Leasehold's quarantine.")
-
-    def objects(self, folder: str) -> Iterator[tuple[str, int, datetime]]:
-        return self._walk(folder, lambda name, error: log.warning("%s: %s", name, say.FOLDER_UNREADABLE(error)))
-
-    def _readable(self, folder: str, skip: Skip) -> Iterator[Listed]:
-        """A subclass's listing may leave files out, which must then never be orphans."""
-        return self._walk(folder, skip) if type(self).objects is FolderStore.objects else self.objects(folder)
-
-    def _walk(self, folder: str, skip: Skip) -> Iterator[Listed]:
-        self._root.stat()
-        folders = [folder]
-        while folders:
-            try:
-                entries = os.scandir(self._root / (prefix := folders.pop()))
-            except (FileNotFoundError, NotADirectoryError):
-                continue
-            except PermissionError as error:
-                if prefix == folder:
-                    raise
-                skip(prefix, error)
-                continue
-            with entries:
-                for entry in entries:
-                    if entry.is_dir(follow_symlinks=False):
-                        folders.append(f"{prefix}{entry.name}/")
-                    elif not entry.is_dir():
-                        with contextlib.suppress(FileNotFoundError):
-                            status = entry.stat(follow_symlinks=False)
-                            changed = datetime.fromtimestamp(status.st_mtime, timezone.utc)
-                            yield prefix + entry.name, status.st_size, changed
-
-    def _volume(self, _prefix: str) -> object:
-        with contextlib.suppress(OSError):
-            return (status := self._root.stat()).st_dev, status.st_ino
-        return None
-
-    def _is_blank(self, _prefix: str) -> bool:
-        with contextlib.suppress(FileNotFoundError), os.scandir(self._root) as entries:
-            return all(entry.name == "lost+found" for entry in entries)
-        return True
-
-    def _prune(self, key: str) -> None:
-        if key.startswith(HIDDEN):
-            with contextlib.suppress(OSError):
-                self._path(key).parent.rmdir()
-
-    def _path(self, key: str) -> Path:
-        if any(part in ("", ".", "..") for part in key.split("/")):
-            raise ValueError(say.KEY_OUTSIDE(repr(key)))
-        return self._root / key

@@ -5,6 +5,8 @@ from typing import Any
 
 from .._db import sql
 
+KEYS_PER_QUESTION = 1000  # as in the largest bundle
+
 
 def find_used(keys: list[str], in_use: Callable[[list[str]], Any]) -> dict[str, str | None]:
     """The keys to keep, with the reasons. A key is unused only if it was in a list for which `in_use` found nothing.

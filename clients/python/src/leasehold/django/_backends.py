@@ -12,8 +12,9 @@ from django.core.files import File
 from django.core.files.base import ContentFile
 from django.core.files.storage import FileSystemStorage
 
+from .._files.folder import FolderStore
 from .._files.quarantine import original_of
-from .._files.store import HIDDEN, QUARANTINE, FolderStore, Listed, Store
+from .._files.store import HIDDEN, QUARANTINE, SOFT_DELETED, Listed, Store
 from . import _files
 
 _ACCESS = "leasehold-access"
@@ -69,6 +70,26 @@ class _Union(Store):
     def put_probe(self, key: str) -> None:
         for one in self._members:
             one.put_probe(key)
+
+    def stored_versions(self, prefix: str) -> Iterator[tuple[str, str]]:
+        return (version for member in self._members for version in member.stored_versions(prefix))
+
+    def delete_stored_version(self, key: str, version: str) -> None:
+        for member in self._members:
+            if (key, version) in member.stored_versions(key):
+                member.delete_stored_version(key, version)
+
+    def _target_of(self, key: str) -> str | None:
+        return next(filter(None, (member._target_of(key) for member in self._members)), None)
+
+    def _links(self) -> Iterator[tuple[str, str]]:
+        return (link for member in self._members for link in member._links())
+
+    def _may_be_one_file(self, key: str, other: str) -> bool:
+        return any(member._may_be_one_file(key, other) for member in self._members)
+
+    def _former_place(self, key: str) -> str | None:
+        return next(filter(None, (member._former_place(key) for member in self._members)), None)
 
     def _volume(self, prefix: str) -> object:
         return [one._volume(prefix) for one in self._members]
@@ -127,6 +148,13 @@ class _Any(Store):
             self.delete(saved)
             raise OSError(f"the storage has renamed {name} to {saved}, so it cannot have a quarantine")
 
+
+class _Cloud(_Any):
+    """A bucket or container of django-storages."""
+
+    def _may_be_one_file(self, _key: str, _other: str) -> bool:
+        return False
+
     @property
     def _root(self) -> str:
         return f"{self._storage.location.strip('/')}/".lstrip("/")
@@ -136,7 +164,7 @@ class _Any(Store):
         return ((key.removeprefix(self._root), size, changed) for key, size, changed in found if key[-1] != "/")
 
 
-class _Azure(_Any):
+class _Azure(_Cloud):
     """The AzureStorage of django-storages. Access belongs to the container, and `listdir` knows no folders.
 
     The storage drops the dot at the beginning of a blob's name. So without a `location`, release 0.6.0 has put its
@@ -144,13 +172,15 @@ class _Azure(_Any):
     """
 
     def delete(self, key: str) -> None:
-        if not key.startswith(HIDDEN):
+        if not key.startswith(QUARANTINE):
             self._storage.delete(key)
         elif self.exists(key):
             self._storage.client.delete_blob(self._path(key))
 
     def exists(self, key: str) -> bool:
         """Some versions of the three storages deny every file if they may overwrite it."""
+        if not self._root and key.startswith(QUARANTINE) and not key.startswith(HIDDEN):
+            return False  # no release could put a file there
         return bool(self._storage.client.get_blob_client(self._path(key)).exists())
 
     def move(self, source: str, target: str) -> None:
@@ -169,16 +199,27 @@ class _Azure(_Any):
         if folder == QUARANTINE and not self._root:
             yield from ((f".{key}", size, changed) for key, size, changed in self._list(folder[1:]))
 
+    def stored_versions(self, prefix: str) -> Iterator[tuple[str, str]]:
+        blobs = self._storage.client.list_blobs(name_starts_with=self._root + prefix, include=["versions", "deleted"])
+        return ((blob.name.removeprefix(self._root), blob.version_id or SOFT_DELETED) for blob in blobs)
+
+    def delete_stored_version(self, key: str, version: str) -> None:
+        if version != SOFT_DELETED:
+            self._storage.client.delete_blob(self._root + key, version_id=version)
+
+    def _former_place(self, key: str) -> str | None:
+        return None if self._root else QUARANTINE.removeprefix(".") + key
+
     def _list(self, folder: str) -> Iterator[Listed]:
         blobs = self._storage.client.list_blobs(name_starts_with=self._root + folder, include=["metadata"])
         files = (one for one in blobs if "hdi_isfolder" not in (getattr(one, "metadata", None) or ()))
         return self._named((one.name, one.size, one.last_modified) for one in files)
 
     def _path(self, key: str) -> str:
-        return self._root + key if key.startswith(HIDDEN) else str(self._storage._get_valid_path(key))
+        return self._root + key if key.startswith(QUARANTINE) else str(self._storage._get_valid_path(key))
 
 
-class _Google(_Any):
+class _Google(_Cloud):
     """The GoogleCloudStorage of django-storages. The server copies, and gives the copy its ACL in the same call."""
 
     _KEPT = "cacheControl contentDisposition contentEncoding contentLanguage contentType storageClass".split()
@@ -206,6 +247,20 @@ class _Google(_Any):
         blobs = self._storage.bucket.list_blobs(prefix=self._root + folder)
         return self._named((one.name, one.size, one.updated) for one in blobs)
 
+    def stored_versions(self, prefix: str) -> Iterator[tuple[str, str]]:
+        for blob in self._storage.bucket.list_blobs(prefix=self._root + prefix, versions=True):
+            yield blob.name.removeprefix(self._root), str(blob.generation)
+        try:
+            for blob in self._storage.bucket.list_blobs(prefix=self._root + prefix, soft_deleted=True):
+                yield blob.name.removeprefix(self._root), SOFT_DELETED
+        except Exception as error:
+            if getattr(error, "code", None) != 400:  # the answer of a bucket without such a policy
+                raise
+
+    def delete_stored_version(self, key: str, version: str) -> None:
+        if version != SOFT_DELETED:
+            self._storage.bucket.delete_blob(self._root + key, generation=int(version))
+
     def _acl_of(self, blob: Any) -> list[dict[str, str]]:
         """Empty if the bucket has uniform access, or the worker may not read ACLs."""
         try:
@@ -216,22 +271,25 @@ class _Google(_Any):
             return []
 
 
-class _S3(_Any):
+class _S3(_Cloud):
     """The S3Storage of django-storages. The server copies. In the quarantine, only the owner can read an object."""
 
     _KEPT = """CacheControl ContentDisposition ContentEncoding ContentLanguage ContentType Expires SSEKMSKeyId
         ServerSideEncryption StorageClass WebsiteRedirectLocation""".split()
     _GRANTS = {"READ": "Read", "READ_ACP": "ReadACP", "WRITE_ACP": "WriteACP", "FULL_CONTROL": "FullControl"}
     _EVERYONE = 'uri="http://acs.amazonaws.com/groups/global/AllUsers"'
+    _KEY_BYTES = 1024
 
     def exists(self, key: str) -> bool:
+        if self._is_too_long(key):
+            return False
         with self._ignoring(404):
-            self._object(key).load()
+            self._load(key)
             return True
         return False
 
     def move(self, source: str, target: str) -> None:
-        (old := self._object(source)).load()
+        old, secret = self._load(source)
         metadata = {name.lower(): value for name, value in old.metadata.items()}
         saved = metadata.pop(_ACCESS, None)
         options = {name: _as_sent(value) for name in self._KEPT if (value := old.meta.data.get(name))}
@@ -239,13 +297,50 @@ class _S3(_Any):
             options |= json.loads(saved) if saved else self._usual_access(target)
         elif saved := saved or self._access_of(old):
             metadata[_ACCESS] = saved
+        options |= secret | {f"CopySource{name}": value for name, value in secret.items()}
         place = {"Bucket": old.bucket_name, "Key": old.key}
         self._object(target).copy_from(CopySource=place, Metadata=metadata, MetadataDirective="REPLACE", **options)
         self.delete(source)
 
     def objects(self, folder: str) -> Iterator[Listed]:
-        found = self._storage.bucket.objects.filter(Prefix=self._root + folder)
+        found = () if self._is_too_long(folder) else self._storage.bucket.objects.filter(Prefix=self._root + folder)
         return self._named((one.key, one.size, one.last_modified) for one in found)
+
+    def stored_versions(self, prefix: str) -> Iterator[tuple[str, str]]:
+        """The markers of deletions stay, or a version that cannot be deleted would be served again."""
+        found = (
+            () if self._is_too_long(prefix) else self._storage.bucket.object_versions.filter(Prefix=self._root + prefix)
+        )
+        return ((version.key.removeprefix(self._root), version.id) for version in found if version.size is not None)
+
+    def delete_stored_version(self, key: str, version: str) -> None:
+        self._object(key).delete(VersionId=version)
+
+    def _is_too_long(self, name: str) -> bool:
+        return len((self._root + name).encode()) > self._KEY_BYTES
+
+    def _load(self, name: str) -> tuple[Any, dict[str, Any]]:
+        """The object, and the customer's key that opens it. An older object may have none, or another storage's."""
+        found, tried = self._object(name), []
+        for _, parameters in self._owners_of(original_of(name) or name):
+            secret = {option: value for option, value in parameters.items() if option.startswith("SSECustomer")}
+            if secret not in tried:
+                tried.append(secret)
+                with self._ignoring(400, 403):
+                    found.load(**secret)
+                    return found, secret
+        found.load()
+        return found, {}
+
+    def _owners_of(self, name: str) -> Iterator[tuple[Any, dict[str, Any]]]:
+        """Each storage that may have written the object, with its parameters for it. This one comes first."""
+        if hasattr(self._storage, "get_object_parameters"):
+            yield self._storage, self._storage.get_object_parameters(name)
+        for field in _files.all_fields():
+            for owner in _files.members_of(_files.storage_in(field)):
+                if hasattr(owner, "get_object_parameters"):
+                    for theirs in _files.names_in(owner, self._storage, [name]):
+                        yield owner, owner.get_object_parameters(theirs)
 
     def _access_of(self, one: Any) -> str | None:
         """The options of a copy that give it this object's ACL, in JSON. None if the store does not tell."""
@@ -264,13 +359,7 @@ class _S3(_Any):
 
     def _usual_access(self, name: str) -> dict[str, str]:
         """For an object whose ACL was not recorded. It stays private unless all storages that may own it agree."""
-        owners = (one for field in _files.all_fields() for one in _files.members_of(_files.storage_in(field)))
-        acls = {
-            one.get_object_parameters(theirs).get("ACL", one.default_acl)
-            for one in (self._storage, *owners)
-            if hasattr(one, "get_object_parameters")
-            for theirs in _files.names_in(one, self._storage, [name])
-        }
+        acls = {parameters.get("ACL", owner.default_acl) for owner, parameters in self._owners_of(name)}
         return {"ACL": acl} if len(acls) == 1 and (acl := acls.pop()) else {}
 
     @contextlib.contextmanager

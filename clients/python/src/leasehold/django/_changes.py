@@ -5,10 +5,11 @@ the commit: otherwise all transactions that assign one placeholder would wait fo
 """
 
 import contextlib
+import contextvars
 import sys
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from django.db import connections, transaction
@@ -20,9 +21,12 @@ from .._frameworks import hooks
 from .._link.kafka import log
 from .._wire import NAME_BYTES
 from . import _files
+from ._names import Names
 
 Rows = dict[Any, tuple[str | None, ...]]
 """The names in some fields, by primary key."""
+under_way = contextvars.ContextVar[tuple["Changes", ...]]("leasehold_changes", default=())
+"""Those that the outbox does not know yet, as while a deletion's receivers run."""
 
 
 def install() -> None:
@@ -43,6 +47,8 @@ class Changes:
     def __init__(self) -> None:
         self.added: dict[Any, set[Any]] = defaultdict(set)
         self.dropped: dict[Any, set[Any]] = defaultdict(set)
+        self._successors: dict[tuple[Any, str | None], str] = {}
+        """For a field and a dropped name, the name that the row got instead."""
 
     def compare(self, fields: list[Any], before: Rows, after: Rows) -> None:
         for pk, olds in before.items():
@@ -50,13 +56,23 @@ class Changes:
                 if old != new:
                     self.dropped[field].add(old)
                     self.added[field].add(new)
+                    if old and new:
+                        self._successors[field, old] = new
 
     def send(self, alias: str, is_fixture: bool) -> None:
         db, deletions = connections[alias], _files.outbox_of(alias)
-        added = {key for field, names in self.added.items() for key in _keys(field, names)}
+        added: set[str] = set()
         delays: dict[str, float] = {}
+        successors: dict[str, str] = {}
+        keys_of = {field: _Keys(field) for field in (*self.added, *self.dropped)}
+        for field, names in self.added.items():
+            added |= keys_of[field].needed_by(names)
         for field in sorted(self.dropped, key=_files.delays.__getitem__):
-            delays |= dict.fromkeys(_keys(field, self.dropped[field]) - added, _files.delays[field])
+            for name in self.dropped[field]:
+                if (key := keys_of[field].of(name)) and key not in added:
+                    delays[key] = _files.delays[field]
+                    if successor := keys_of[field].of(self._successors.get((field, name))):
+                        successors[key] = successor
         if added and (delays or is_fixture or not _put_off(db, added)):
             # The dropped keys are locked with them, or two rows that exchange their files could deadlock.
             keys = sorted(added | delays.keys())
@@ -66,24 +82,50 @@ class Changes:
                     raise _too_late(deletions.kind, key)
                 log.error("a fixture refers to %s/%s, whose deletion has begun", deletions.kind, key)
         for delay in sorted(set(delays.values())):
-            deletions.enqueue_all(db, [key for key in delays if delays[key] == delay], delay=delay)
+            keys = [key for key in delays if delays[key] == delay]
+            if cleared := [key for key in keys if key not in successors]:
+                deletions.enqueue_all(db, cleared, delay=delay)
+            outbox.store_replaced(
+                db, deletions.kind, {key: successors[key] for key in keys if key in successors}, delay
+            )
 
 
 @contextlib.contextmanager
 def changing(alias: str, is_fixture: bool = False) -> Iterator[Changes]:
     with transaction.atomic(using=alias, savepoint=False):
-        yield (changes := Changes())
+        changes = Changes()
+        token = under_way.set((*under_way.get(), changes))
+        try:
+            yield changes
+        finally:
+            under_way.reset(token)
         changes.send(alias, is_fixture)
 
 
-def _keys(field: Any, names: set[Any]) -> set[str]:
-    """A default or a declared placeholder is never deleted, so it needs neither a row nor a lock."""
-    prefix, is_kept = _files.prefix_of(_files.storage_in(field)), _files.matcher("LEASEHOLD_FILES_KEEP")
-    names = {name for name in names if name and isinstance(name, str)} - _files.defaults_of(field)
-    keys = {_files.key_of(prefix, name) for name in names if not is_kept(name)}
-    for key in (too_long := {key for key in keys if len(key.encode()) > NAME_BYTES}):
-        log.warning("%s will never be deleted, because its key has more than %d bytes", key, NAME_BYTES)
-    return keys - too_long
+class _Keys:
+    """The keys of a field's files. A default or a declared placeholder is never deleted, so it gets none."""
+
+    def __init__(self, field: Any) -> None:
+        storage = _files.storage_in(field)
+        self._prefix, self._names = _files.prefix_of(storage), Names(storage)
+        self._defaults, self._is_kept = _files.defaults_of(field), _files.matcher("LEASEHOLD_FILES_KEEP")
+
+    def of(self, name: Any) -> str | None:
+        return self._key(self._names.canonical(name)) if self._is_followed(name) else None
+
+    def needed_by(self, names: Iterable[Any]) -> set[str]:
+        needed = (file for name in names if self._is_followed(name) for file in self._names.needed_by(name))
+        return set(filter(None, map(self._key, needed)))
+
+    def _is_followed(self, name: Any) -> bool:
+        return isinstance(name, str) and name != "" and name not in self._defaults and not self._is_kept(name)
+
+    def _key(self, name: str) -> str | None:
+        key = _files.key_of(self._prefix, name)
+        if len(key.encode()) > NAME_BYTES:
+            log.warning("%s will never be deleted, because its key has more than %d bytes", key, NAME_BYTES)
+            return None
+        return key
 
 
 def _too_late(kind: str, key: str) -> TooLate:

@@ -19,7 +19,7 @@ from django.db.models.fields.files import FieldFile, ImageFieldFile
 
 from .. import _say as say
 from .._message import split
-from . import _files
+from . import _direct, _files
 from ._deleting import file_deleted
 
 TESTED = ((4, 1), (4, 2), (5, 0), (5, 1), (5, 2), (6, 0), (6, 1))
@@ -53,7 +53,7 @@ def _is_silenced(finding: _Finding) -> bool:
 
 def _of_the_project() -> Iterator[_Finding]:
     for field in _files.all_fields():
-        if _files.is_watched(_files.storage_in(field)) and _is_users(field.model) and not _is_indexed(field):
+        if _files.is_watched(_files.storage_in(field)) and _is_users(field.model) and not _files.is_indexed(field):
             hint = "Add db_index=True, or give the kind bundles, which share one read among their files."
             yield _Finding("W001", field, say.COLUMN_NOT_INDEXED(), hint)
     for alias in _files.databases():
@@ -73,12 +73,10 @@ def _of_a_field(field: Any) -> Iterator[_Finding]:
     is_picked = field.has_default() and callable(field.default)
     if is_picked and (level := _judge("LEASEHOLD_FILES_KEEP", field.get_default)):
         yield _Finding("W005", field, say.DEFAULT_NOT_KEPT(), "List them in LEASEHOLD_FILES_KEEP.", level)
-    for function in filter(_calls_a_storage, _run_at_a_deletion(field.model)):
+    for function in () if _direct.intercepts() else filter(_calls_a_storage, _run_at_a_deletion(field.model)):
         if level := _judge("LEASEHOLD_FILES_ROUTE", lambda: field.generate_filename(field.model(), "a.png")):
             text = say.DELETES_AT_ONCE(f"{function.__module__}.{function.__qualname__}")
-            yield _Finding(
-                "W006", field, text, "Remove it, or list the field's folder in LEASEHOLD_FILES_ROUTE.", level
-            )
+            yield _Finding("W006", field, text, "Set LEASEHOLD_FILES_INTERCEPT = True.", level)
     if _picks_its_storage(field):
         hint = "Name them: register(Model, storages=[...])."
         yield _Finding("I002", field, say.STORAGE_BY_ROW(), hint, checks.INFO)
@@ -128,10 +126,3 @@ def _calls_a_storage(function: Any) -> bool:
 def _names_in(code: CodeType) -> Iterator[str]:
     yield from (*code.co_names, *code.co_varnames, *code.co_freevars)
     yield from (name for inner in code.co_consts if isinstance(inner, CodeType) for name in _names_in(inner))
-
-
-def _is_indexed(field: Any) -> bool:
-    meta = field.model._meta
-    lists = [one.fields for one in [*meta.indexes, *meta.total_unique_constraints] if not one.condition]
-    firsts = {names[0].lstrip("-") for names in [*lists, *meta.unique_together] if names}
-    return bool(field.db_index or field.unique or field.name in firsts)

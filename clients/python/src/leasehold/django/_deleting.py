@@ -17,7 +17,9 @@ from django.dispatch import Signal
 from .._deleter import Deleter
 from .._files.columns import Column, Columns, Use
 from .._files.scope import Scope
-from . import _files, _static
+from .._files.store import Store
+from . import _direct, _files, _static
+from ._names import Names
 from ._storages import Archived, Storages, locate
 
 _STRICT_SETTINGS = "LEASEHOLD_FILES_COLUMNS", "LEASEHOLD_FILES_IGNORE", "LEASEHOLD_FILES_ROUTE"
@@ -41,8 +43,12 @@ def deleter(database: str = DEFAULT_DB_ALIAS) -> Deleter:
 
 def _announce(key: str) -> None:
     storage, name = locate(key)
-    for one in _files.members_of(storage):
-        file_deleted.send(None, storage=one, name=name)
+    token = _direct.announced.set(name)
+    try:
+        for one in _files.members_of(storage):
+            file_deleted.send(None, storage=one, name=name)
+    finally:
+        _direct.announced.reset(token)
 
 
 class _References(Columns):
@@ -61,6 +67,7 @@ class _References(Columns):
             found = super()._named_in_code(list(keys_by_name))
             for field in (field for field in _files.all_fields() if _files.overlap(_files.storage_in(field), storage)):
                 defaults = _files.defaults_of(field) | {str(field.get_default())}
+                defaults |= set(map(Names(_files.storage_in(field)).canonical, defaults))
                 found |= dict.fromkeys(
                     _files.names_in(storage, _files.storage_in(field), defaults), f"the default of {field}"
                 )
@@ -92,6 +99,25 @@ class _References(Columns):
                 uses = _column_of(field)._uses(connections[alias], self._scope)
                 while some := list(itertools.islice(uses, _USES_AT_ONCE)):
                     yield from _as_keys(some, storage, near)
+
+    def _spellings(self, db: Any, store: Store) -> Iterator[tuple[str, str]]:
+        """A field's name is read by the field's own storage, and may mean a file of another that overlaps it."""
+        watched = _files.watched()
+        for column in self._columns:
+            for name in column._unusual(db, self._scope, store._spelling()):
+                keys = (_files.key_of(prefix, name) for prefix in watched)
+                yield from ((key, store.canonical_key(key)) for key in keys)
+        for field, alias in _columns(db.alias):
+            storage = _files.storage_in(field)
+            near = {prefix: other for prefix, other in watched.items() if _files.overlap(storage, other)}
+            names, own = Names(storage), f"{field.model._meta.label_lower}.{field.name}:"
+            found = _column_of(field)._unusual(connections[alias], self._scope, names.spelling) if near else iter(())
+            while some := list(itertools.islice(found, _USES_AT_ONCE)):
+                files = {name: file for name in some if (file := names.canonical(name)) != name}
+                for prefix, other in near.items():
+                    theirs = {ours: name for name, ours in _files.names_in(other, storage, files.values()).items()}
+                    for name in (name for name in files if files[name] in theirs):
+                        yield _files.key_of(own, name), _files.key_of(prefix, theirs[files[name]])
 
     def _labels(self, db: Any) -> set[str]:
         fields = (field for field, alias in _columns(db.alias) if alias == db.alias)
@@ -133,6 +159,12 @@ def _as_keys(uses: list[Use], storage: Any, watched: dict[str, Any]) -> Iterator
     """The names in a field of this storage, as the keys of each watched storage that may have their files."""
     yield from (use for use in uses if use.sort == "unchecked")
     rows = [use for use in uses if use.sort != "unchecked"]
+    if not all(_files.is_same(storage, other) for other in watched.values()):
+        names = Names(storage)
+        rows = [
+            use._replace(value=names.canonical(use.value)) if names.spelling.may_change(use.value) else use
+            for use in rows
+        ]
     for prefix, other in watched.items():
         is_same = _files.is_same(storage, other)
         theirs = {ours: name for name, ours in _files.names_in(other, storage, (use.value for use in rows)).items()}

@@ -110,6 +110,13 @@ def all_fields() -> list[Any]:
     return [field for field in fields if isinstance(field, models.FileField)]
 
 
+def is_indexed(field: Any) -> bool:
+    meta = field.model._meta
+    lists = [one.fields for one in [*meta.indexes, *meta.total_unique_constraints] if not one.condition]
+    firsts = {names[0].lstrip("-") for names in [*lists, *meta.unique_together] if names}
+    return bool(field.db_index or field.unique or field.name in firsts)
+
+
 def root_of(storage: Any) -> tuple[str, str] | None:
     """Its bucket, or "" for the file system, and the prefix of its files there. None if it does not tell."""
     if isinstance(storage, FileSystemStorage):
@@ -195,7 +202,7 @@ def key_of(prefix: str, name: str) -> str:
 def split(key: str) -> tuple[str, str]:
     """The storage's label and the file's name."""
     label, _, name = key.partition(":")
-    return label, unquote(name)
+    return label, unquote(name) if "%" in name else name
 
 
 def storage_of(label: str) -> Any:

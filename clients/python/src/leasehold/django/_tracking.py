@@ -17,7 +17,7 @@ from django.db.models.deletion import Collector
 
 from .._frameworks import hooks
 from .._outbox import check_delay
-from . import _changes, _files, _uploads
+from . import _changes, _direct, _files, _uploads
 from ._changes import Rows, changing
 
 Model = TypeVar("Model", bound=type)
@@ -60,7 +60,7 @@ def register(
     if others := list(storages):
         _files.picked.update({known[name]: others for name in names})
     if apps.models_ready:  # a library's model is registered in a ready(), perhaps after ours
-        _uploads.route_deletions()
+        _direct.watch_deletions()
     return model
 
 

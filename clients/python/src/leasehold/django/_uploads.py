@@ -1,14 +1,10 @@
-"""The calls that reach a storage: an upload's name, FieldFile.delete(), and a library's own deletions."""
+"""The calls that reach a storage: an upload's name, and FieldFile.delete()."""
 
-import contextlib
-import contextvars
-import functools
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 from typing import Any, TypeVar
 
-from django.conf import settings
 from django.db import connections, models, router
 from django.db.models.fields.files import FieldFile
 from django.utils.crypto import get_random_string
@@ -19,9 +15,9 @@ from .._frameworks import hooks
 from .._link.kafka import log
 from . import _files
 from ._changes import changing
+from ._names import Names
 
 T = TypeVar("T")
-_is_direct = contextvars.ContextVar("leasehold_deletes_directly", default=False)
 
 
 def install() -> None:
@@ -29,49 +25,10 @@ def install() -> None:
     hooks.wrap(FieldFile, delete=_delete_file)
 
 
-def route_deletions() -> None:
-    if getattr(settings, "LEASEHOLD_FILES_ROUTE", ()):
-        for storage in _files.watched().values():
-            for one in _files.members_of(storage):
-                _route(_files.unwrapped(one).__class__)
-
-
-@contextlib.contextmanager
-def directly() -> Iterator[None]:
-    """Meanwhile storage.delete() deletes."""
-    token = _is_direct.set(True)
-    try:
-        yield
-    finally:
-        _is_direct.reset(token)
-
-
-@functools.cache
-def _route(storage_class: type) -> None:
-    def call_directly(original: Callable[..., Any], *arguments: Any, **options: Any) -> Any:
-        with directly():  # a storage that overwrites may delete the old file to make room
-            return original(*arguments, **options)
-
-    hooks.wrap(storage_class, delete=_delete_name, save=call_directly, get_available_name=call_directly)
-
-
-def _delete_name(original: Callable[..., Any], storage: Any, name: Any, *more: Any, **options: Any) -> Any:
-    is_routed = not _is_direct.get() and name and _files.matcher("LEASEHOLD_FILES_ROUTE")(str(name))
-    if fields := [field for field in _files.delays if is_routed and _uses(field, storage)]:
-        field = max(fields, key=_files.delays.__getitem__)
-        if _files.has_outbox(alias := router.db_for_write(field.model)):
-            return _off_the_loop(lambda: _drop(alias, field, str(name)))
-    return original(storage, name, *more, **options)
-
-
-def _uses(field: Any, storage: Any) -> bool:
-    return any(_files.is_same(one, storage) for one in _files.members_of(_files.storage_in(field)))
-
-
 def _delete_file(original: Callable[..., Any], file: Any, save: bool = True) -> None:
     """FieldFile.delete() would remove the file at once, although another row may use it or a rollback may follow."""
     alias = router.db_for_write(type(file.instance), instance=file.instance) if file.field in _files.delays else ""
-    if not (file and alias and _files.has_outbox(alias)) or _is_in_test_without_kit(alias):
+    if not (file and alias and _files.has_outbox(alias)) or is_in_test_without_kit(alias):
         original(file, save)
         return
     storage, name = file.storage, file.name
@@ -80,22 +37,22 @@ def _delete_file(original: Callable[..., Any], file: Any, save: bool = True) -> 
         original(file, False)
     finally:
         file.storage = storage
-    _off_the_loop(lambda: _drop(alias, file.field, name, file.instance if save else None))
+    off_the_loop(lambda: drop(alias, file.field, name, file.instance if save else None))
 
 
-def _is_in_test_without_kit(alias: str) -> bool:
+def is_in_test_without_kit(alias: str) -> bool:
     """A TestCase rolls the outbox's row back, so the file would stay and meet the next test."""
     return _backend.current.cluster is None and any(one._from_testcase for one in connections[alias].atomic_blocks)
 
 
-def _drop(alias: str, field: Any, name: str, to_save: Any = None) -> None:
+def drop(alias: str, field: Any, name: str, to_save: Any = None) -> None:
     with changing(alias) as changes:
         changes.dropped[field].update([name] if _files.is_ready(alias) else [])
         if to_save is not None:
             to_save.save()
 
 
-def _off_the_loop(call: Callable[[], T]) -> T:
+def off_the_loop(call: Callable[[], T]) -> T:
     """Django refuses a query on the thread of an event loop, where a call of the storage alone would only block."""
     if _async.running_loop() is None:
         return call()
@@ -116,14 +73,14 @@ def _generate_filename(original: Callable[..., str], field: Any, instance: Any, 
     if not _files.is_watched(storage := _files.storage_in(field)):
         return name
     own = [router.db_for_write(type(instance), instance=instance)] if field in _files.delays else []
-    key = _files.key_of(_files.prefix_of(storage), name)
+    key = _files.key_of(_files.prefix_of(storage), Names(storage).canonical(name))
 
     def is_queued() -> bool:
         aliases = filter(_files.is_ready, {*own, *_files.databases()})
         return any(outbox.current().has_row(connections[one], _files.outbox_of(one).kind, key) for one in aliases)
 
     try:
-        return _with_suffix(name, field.max_length) if _off_the_loop(is_queued) else name
+        return _with_suffix(name, field.max_length) if off_the_loop(is_queued) else name
     except (AssertionError, RuntimeError) as refusal:  # of Django's and pytest's tests that may not use the database
         log.info("the outbox was not asked about %s: %s", key, refusal)
         return name

@@ -4,7 +4,7 @@ from django.apps import AppConfig
 from django.core import checks
 from django.db.models.signals import post_migrate, pre_migrate
 
-from . import _checks, _files, _uploads
+from . import _checks, _direct, _files
 
 
 class LeaseholdConfig(AppConfig):  # type: ignore[misc]
@@ -14,4 +14,4 @@ class LeaseholdConfig(AppConfig):  # type: ignore[misc]
         checks.register(_checks.check, checks.Tags.models)
         pre_migrate.connect(_files.begin_migrations)
         post_migrate.connect(_files.end_migrations)
-        _uploads.route_deletions()
+        _direct.watch_deletions()

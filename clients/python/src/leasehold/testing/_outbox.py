@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from .._db import gate, sql
+from .._db.outbox import successor_in
 from .._item import Item
 from .._link.link import clock
 from .._money.states import State
@@ -45,9 +46,9 @@ class Outboxes:
         row = Row(json.loads(text) if text else None, clock() + delay)
         self._change(connection, Change({(kind, key) for key in keys}, row))
 
-    def store_each(self, connection: sql.Connection, kind: str, payloads: dict[str, str]) -> None:
+    def store_each(self, connection: sql.Connection, kind: str, payloads: dict[str, str], delay: float = 0) -> None:
         for key, text in payloads.items():
-            self.store(connection, kind, [key], text, 0)
+            self.store(connection, kind, [key], text, delay)
 
     def remove(self, connection: sql.Connection, kind: str, key: str) -> str:
         if (state := self._states(connection, kind, [key])[0]) in ("sent", "too_late"):
@@ -83,6 +84,20 @@ class Outboxes:
             waiting = {(kind, key) for key in keys} - self._sent
         if fate == "restored" and waiting:
             self._change(connection, Change(waiting))
+
+    def was_moved(self, connection: sql.Connection, kind: str, key: str) -> bool:
+        return self.fates.get((kind, key)) == ("quarantined", None)
+
+    def successors(self, connection: sql.Connection, kind: str, key: str | None = None) -> dict[str, str]:
+        with self._coordinator.lock:
+            self.tick()
+            payloads = {sent: self._coordinator.records[sent].payload for sent in self._sent}
+            payloads |= {waiting: row.payload for waiting, row in self._waiting.items()}
+        return {
+            name: successor
+            for (its_kind, name), payload in payloads.items()
+            if its_kind == kind and key in (None, name) and (successor := successor_in(payload))
+        }
 
     def keys(self, connection: sql.Connection, kind: str) -> Iterator[str]:
         with self._coordinator.lock:

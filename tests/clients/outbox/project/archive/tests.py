@@ -13,7 +13,8 @@ from django.core.files.base import ContentFile
 from django.core.files.storage import default_storage
 from django.core.management import CommandError, call_command
 from django.db import connection, connections, transaction
-from django.db.models import F
+from django.db.models import F, FileField, Value
+from django.db.models.functions import Concat
 from django.test import TestCase, TransactionTestCase, override_settings
 from django.test.utils import CaptureQueriesContext
 
@@ -273,6 +274,16 @@ class WithCommits(Stage, TransactionTestCase):
         self.assertEqual(sum("enqueue_all" in one["sql"] for one in statements), 10)
         self.assertLess(len(statements), 20)
         self.assertEqual(query(f"SELECT count(*) FROM {TABLE}"), [0])
+
+    @on_a_server
+    def test_a_mass_renaming_stores_each_successor_and_the_delay_in_a_few_statements(self):
+        Document.objects.bulk_create(Document(file=f"계약서 {number}") for number in range(1200))
+        with CaptureQueriesContext(connection) as statements:
+            Document.objects.update(file=Concat(Value("new/"), "file", output_field=FileField()))
+        self.assertLess(len(statements), 15)
+        waiting = f"FROM {TABLE} WHERE due_at > CURRENT_TIMESTAMP + INTERVAL '6' DAY"
+        self.assertEqual(query(f"SELECT count(*) {waiting}"), [1200])
+        self.assertIn('"default:new/계약서 7"', query(f"SELECT payload {waiting} AND name = 'default:계약서 7'")[0])
 
     @on_a_server
     def test_rows_that_exchange_files_do_not_deadlock(self):

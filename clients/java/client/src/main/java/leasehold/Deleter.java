@@ -13,11 +13,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import javax.sql.DataSource;
 import leasehold.annotation.Nullable;
+import leasehold.internal.files.Aliases;
 import leasehold.internal.files.Erasure;
 import leasehold.internal.files.Lookout;
 import leasehold.internal.files.Outage;
@@ -27,6 +30,8 @@ import leasehold.internal.files.Quarantine.Fate;
 import leasehold.internal.files.Report;
 import leasehold.internal.files.Restore;
 import leasehold.internal.files.Site;
+import leasehold.internal.files.Successors;
+import leasehold.internal.files.Survey;
 import leasehold.internal.files.Usage;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Link;
@@ -50,15 +55,14 @@ public final class Deleter implements Handler<Batch, Exception> {
         void forget(Connection connection, List<String> keys) throws Exception;
     }
 
-    /** As in the largest bundle. */
-    private static final int KEYS_PER_QUESTION = 1000;
-
     /** The keys that this database has sent, those in use, and those whose deletion has now begun. */
     private static final class Check {
         final Set<String> sent = new HashSet<>();
         final Map<String, String> used = new HashMap<>();
         final Set<String> begun = new HashSet<>();
         boolean remembers;
+        /** Null without a store. */
+        Aliases aliases;
     }
 
     private record Pause(Duration delay, String reason) {}
@@ -75,6 +79,8 @@ public final class Deleter implements Handler<Batch, Exception> {
     private final Proof proof;
     private final Outage outage = new Outage();
     private final Lookout lookout = new Lookout();
+    private final Survey survey;
+    private final AtomicBoolean hasToldOfLoss = new AtomicBoolean();
 
     /** {@code delete} is called after the check has committed, and must accept a missing object. */
     public Deleter(InUse inUse, Handler<String, Exception> delete) {
@@ -98,6 +104,7 @@ public final class Deleter implements Handler<Batch, Exception> {
         this.after = after;
         steps = new Quarantine(store);
         proof = new Proof(store, steps, quarantine != null);
+        survey = new Survey(quarantine);
     }
 
     /** Gets the unused keys in the transaction of their last check, and gets them again on a retry. */
@@ -142,9 +149,9 @@ public final class Deleter implements Handler<Batch, Exception> {
         new Report(site(client, kind), Outbox.checkDelay(delay), findings, progress).run(queue, confirm);
     }
 
-    /** Deletes this file and its quarantined copy now, even if it is in use, and records who asked and why. */
+    /** Deletes this file with its copies and versions now, even if it is in use, and records who asked and why. */
     public Finding erase(Leasehold client, String kind, String key, String actor, String reason) throws Exception {
-        return new Erasure(site(client, kind), key, actor, reason).run(after);
+        return new Erasure(site(client, kind), key).run(actor, reason, after);
     }
 
     /** Tests the store as a worker does before its first deletion. Logs and returns what is wrong with it. */
@@ -183,7 +190,8 @@ public final class Deleter implements Handler<Batch, Exception> {
             Link.LOG.warn("{} is put off: {}", lease, pause.reason);
             lease.later(pause.delay, pause.reason);
         }
-        if (!lease.isBundle() && check.begun.isEmpty() && !batch.items().get(0).hasFailed()) {
+        boolean isKept = check.begun.isEmpty() || fates.keySet().stream().anyMatch(fate -> fate.successor() != null);
+        if (!lease.isBundle() && isKept && !batch.items().get(0).hasFailed()) {
             lease.finish(Map.of("kept", true));
         }
     }
@@ -208,9 +216,9 @@ public final class Deleter implements Handler<Batch, Exception> {
         boolean isShuffled = false;
         for (int at = 0, failures = 0; at < order.size(); at++) {
             batch.check();
-            restoreAhead(lease, keys);
+            restoreAhead(lease, keys, check);
             Batch.Entry entry = order.get(at);
-            String outcome = settle(lease.kind(), entry, check, fates);
+            String outcome = settle(lease, entry, check, fates);
             lease.client.observer.deletionEnded(lease.kind(), outcome);
             if (List.of("deleted", "quarantined", "restored").contains(outcome)) {
                 failures = 0;
@@ -232,9 +240,9 @@ public final class Deleter implements Handler<Batch, Exception> {
         return null;
     }
 
-    private void restoreAhead(Item lease, List<String> keys) throws InterruptedException {
+    private void restoreAhead(Item lease, List<String> keys, Check check) throws InterruptedException {
         if (quarantine != null && !lease.client.backend.isInProcess() && lookout.isDue()) {
-            for (long left = lookout.restore(site(lease.client, lease.kind()), keys); left > 0; left--) {
+            for (long left = lookout.restore(site(lease.client, lease.kind(), check.aliases), keys); left > 0; left--) {
                 lease.client.observer.deletionEnded(lease.kind(), "restored");
             }
         }
@@ -246,13 +254,14 @@ public final class Deleter implements Handler<Batch, Exception> {
         List<String> keys = OutboxTable.ordered(batch.items().stream().map(Batch.Entry::name).toList());
         List<String> purges = batch.items().stream().filter(Deleter::isPurge).map(Batch.Entry::name).toList();
         var check = new Check();
+        check.aliases = store == null ? null : recentAliases(lease.client);
         inTransaction(lease.client, lease, connection -> {
             check.sent.addAll(table.lockSent(connection, lease.kind(), keys));
             check.remembers = table.remembers(connection);
             if (!check.remembers && quarantine != null) {
                 throw new LeaseException(Say.OUTBOX_TOO_OLD.of());
             }
-            check.used.putAll(Usage.among(inUse, connection, OutboxTable.ordered(check.sent)));
+            check.used.putAll(findUsed(check.aliases, connection, OutboxTable.ordered(check.sent)));
             List<String> unused = OutboxTable.ordered(check.sent).stream()
                     .filter(key -> !check.used.containsKey(key) && (quarantine != null || !purges.contains(key)))
                     .toList();
@@ -268,24 +277,36 @@ public final class Deleter implements Handler<Batch, Exception> {
         return check;
     }
 
+    private Map<String, String> findUsed(Aliases aliases, Connection connection, List<String> keys) throws Exception {
+        return aliases == null ? Usage.among(inUse, connection, keys) : aliases.findUsed(inUse, connection, keys);
+    }
+
+    /** In the test kit, a week passes at once. */
+    private Aliases recentAliases(Leasehold client) throws Exception {
+        return client.backend.isInProcess() ? takeSurvey(client) : survey.recent(() -> takeSurvey(client));
+    }
+
+    private Aliases takeSurvey(Leasehold client) throws Exception {
+        FileColumns declared = inUse instanceof FileColumns columns ? columns : new FileColumns();
+        return Aliases.survey(store, work -> inTransaction(client, null, work), declared.columns, declared.scope);
+    }
+
     /** Returns the outcome, and adds to the fates if something was decided. */
-    private String settle(String kind, Batch.Entry entry, Check check, Map<Fate, List<String>> fates)
+    private String settle(Item lease, Batch.Entry entry, Check check, Map<Fate, List<String>> fates)
             throws InterruptedException {
+        String kind = lease.kind();
         if (!check.sent.contains(entry.name())) {
             Link.LOG.error("{}/{} was {}", kind, entry.name(), Say.NOT_FROM_OUTBOX.of());
             entry.fail(Say.NOT_FROM_OUTBOX.of(), false);
             return "unknown";
         }
         try {
-            Fate fate = act(entry, check);
+            Fate fate = act(lease, entry, check);
             if (fate == null) {
                 Link.LOG.info("{}/{} is kept: it has a new delay", kind, entry.name());
                 return "kept";
             }
-            if (List.of("kept", "restored").contains(fate.name())) {
-                Link.LOG.info("{}/{} is {}: {}", kind, entry.name(), fate.name(),
-                        fate.reason() == null ? "it is in use" : fate.reason());
-            }
+            log(kind + "/" + entry.name(), fate);
             fates.computeIfAbsent(fate, any -> new ArrayList<>()).add(entry.name());
             return fate.name();
         } catch (InterruptedException interrupt) {
@@ -297,17 +318,36 @@ public final class Deleter implements Handler<Batch, Exception> {
         }
     }
 
-    private Fate act(Batch.Entry entry, Check check) throws Exception {
+    private void log(String label, Fate fate) {
+        if (fate.isLost()) {
+            if (fate.successor() == null && !hasToldOfLoss.getAndSet(true)) {
+                Link.LOG.warn("{}: {}", label, fate.reason());
+            }
+        } else if (fate.successor() != null) {
+            Link.LOG.warn("{} is kept: {}", label, fate.reason());
+        } else if (List.of("kept", "restored").contains(fate.name())) {
+            Link.LOG.info("{} is {}: {}", label, fate.name(), fate.reason() == null ? "it is in use" : fate.reason());
+        }
+    }
+
+    private Fate act(Item lease, Batch.Entry entry, Check check) throws Exception {
         String key = entry.name();
         if (isPurge(entry) && quarantine == null) {
             throw new LeaseException(Say.QUARANTINE_OFF.of());
         }
         if (check.used.containsKey(key)) {
-            return quarantine == null ? new Fate("kept", check.used.get(key), false)
-                    : steps.keep(key, check.used.get(key), isPurge(entry));
+            return keep(entry, check.used.get(key));
         }
         if (!check.begun.contains(key)) {
             return null;
+        }
+        String successor = OutboxTable.successorIn(entry.payload());
+        if (successor != null && store != null) {
+            String doubt = new Successors(site(lease.client, lease.kind(), check.aliases), key).doubt(successor);
+            if (doubt != null) {
+                Fate kept = keep(entry, doubt);
+                return new Fate(kept.name(), doubt, false, successor, kept.isLost());
+            }
         }
         Fate fate = quarantine == null ? deleteNow(key) : steps.remove(key, isPurge(entry));
         if (fate.name().equals("deleted")) {
@@ -323,9 +363,14 @@ public final class Deleter implements Handler<Batch, Exception> {
         return fate;
     }
 
+    private Fate keep(Batch.Entry entry, String reason) throws Exception {
+        String key = entry.name();
+        return quarantine == null ? steps.leave(key, reason) : steps.keep(key, reason, isPurge(entry));
+    }
+
     private Fate deleteNow(String key) throws Exception {
         try {
-            delete.handle(key);
+            delete.handle(store == null ? key : store.canonicalKey(key));
         } catch (NoSuchFileException gone) {
             Link.LOG.debug("{} was already gone", key);
         }
@@ -344,22 +389,36 @@ public final class Deleter implements Handler<Batch, Exception> {
         if (!purges.isEmpty()) {
             table.store(connection, lease.kind(), OutboxTable.ordered(purges), Quarantine.PURGE, quarantine);
         }
+        Map<String, String> successors = new HashMap<>();
+        fates.keySet().stream().filter(fate -> fate.successor() != null)
+                .forEach(fate -> fates.get(fate).forEach(key -> successors.put(key, fate.successor())));
+        table.storeReplaced(connection, lease.kind(), successors, Successors.RECHECK);
         for (Fate fate : fates.keySet().stream().sorted(Comparator.comparing(one -> !one.name().equals("restored")))
                 .toList()) {
-            table.remember(connection, lease.kind(), fates.get(fate), fate.name(), fate.reason());
+            String name = fate.isLost() ? "deleted" : fate.name();
+            table.remember(connection, lease.kind(), fates.get(fate), name, fate.reason());
         }
     }
 
     private Site site(Leasehold client, String kind) {
+        return site(client, kind, null);
+    }
+
+    /** Without the aliases, it makes a survey of its own when it first needs one. */
+    private Site site(Leasehold client, String kind, Aliases known) {
         requireStore();
+        var aliases = new AtomicReference<>(known);
         FileColumns columns = inUse instanceof FileColumns declared ? declared : null;
         Site.Database transactions = work -> inTransaction(client, null, work);
         Site.Check check = keys -> {
             Map<String, String> used = new HashMap<>();
-            int size = columns != null ? keys.size() : KEYS_PER_QUESTION;
+            int size = columns != null ? keys.size() : Usage.KEYS_PER_QUESTION;
             for (int at = 0; at < keys.size(); at += size) {
+                if (aliases.get() == null) {
+                    aliases.set(takeSurvey(client));
+                }
                 List<String> part = keys.subList(at, Math.min(keys.size(), at + size));
-                transactions.inTransaction(connection -> used.putAll(Usage.among(inUse, connection, part)));
+                transactions.inTransaction(connection -> used.putAll(findUsed(aliases.get(), connection, part)));
             }
             return used;
         };

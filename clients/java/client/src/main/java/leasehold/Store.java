@@ -2,6 +2,7 @@ package leasehold;
 
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import leasehold.internal.files.Folder;
 
@@ -30,5 +31,23 @@ public interface Store {
     /** Creates a small object, with which a worker tests the quarantine before it moves a real file. Optional. */
     default void putProbe(String key) throws Exception {
         throw new UnsupportedOperationException();
+    }
+
+    /**
+     * The key under which {@link #list} has the file that this name opens, whether or not the file exists. Override it
+     * if several names open one file. It must be quick, and return a name that it refuses unchanged.
+     */
+    default String canonicalKey(String name) {
+        return name;
+    }
+
+    /** Passes on the key and id of each version with content whose key begins so, for an erasure. Optional. */
+    default void storedVersions(String prefix, BiConsumer<String, String> each) throws Exception {
+        throw new UnsupportedOperationException("it has no method storedVersions");
+    }
+
+    /** Deletes one of {@link #storedVersions} for good. */
+    default void deleteStoredVersion(String key, String version) throws Exception {
+        throw new UnsupportedOperationException("it has no method deleteStoredVersion");
     }
 }

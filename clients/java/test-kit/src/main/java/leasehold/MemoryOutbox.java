@@ -52,9 +52,10 @@ final class MemoryOutbox extends OutboxTable {
     }
 
     @Override
-    public void storeEach(Connection connection, String kind, Map<String, JsonNode> payloads) {
+    public void storeEach(Connection connection, String kind, Map<String, JsonNode> payloads, Duration delay) {
+        long due = Link.now() + delay.toMillis();
         change(ordered(payloads.keySet()).stream()
-                .map(key -> new Row(kind, key, payloads.get(key), Link.now(), Thread.currentThread())).toList());
+                .map(key -> new Row(kind, key, payloads.get(key), due, Thread.currentThread())).toList());
     }
 
     @Override
@@ -98,6 +99,20 @@ final class MemoryOutbox extends OutboxTable {
             change(keys.stream().filter(key -> fate.equals("restored") && !sent.contains(kind + "/" + key))
                     .map(key -> new Row(kind, key, null, Long.MAX_VALUE, Thread.currentThread())).toList());
         }
+    }
+
+    @Override
+    public Map<String, String> successors(Connection connection, String kind, String key) {
+        Map<String, String> found = new HashMap<>();
+        keys(connection, kind, name -> {
+            String label = kind + "/" + name;
+            Row row = waiting.get(label);
+            String successor = successorIn(row != null ? row.payload : backend.decisions.rows.get(label).payload);
+            if (successor != null && (key == null || key.equals(name))) {
+                found.put(name, successor);
+            }
+        });
+        return found;
     }
 
     @Override

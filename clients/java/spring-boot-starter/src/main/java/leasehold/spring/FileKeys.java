@@ -6,6 +6,7 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -14,9 +15,12 @@ import java.util.TreeMap;
 import java.util.WeakHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import leasehold.Leasehold;
 import leasehold.Outbox;
+import leasehold.Store;
 import leasehold.TooLateException;
+import leasehold.internal.files.Links;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Link;
@@ -31,7 +35,8 @@ import org.hibernate.engine.spi.SharedSessionContractImplementor;
  * before the commit: otherwise all transactions that assign one placeholder would wait for each other.
  */
 final class FileKeys {
-    private record Change(Set<String> added, Map<Duration, Set<String>> dropped) {}
+    /** A dropped key's successor is the key that its row got instead. */
+    private record Change(Set<String> added, Map<Duration, Set<String>> dropped, Map<String, String> successors) {}
 
     /** It must not refer to its session, which is its key in a weak map. */
     private record Unconfirmed(long since, Map<String, Set<String>> byKind) {}
@@ -56,13 +61,22 @@ final class FileKeys {
         if (before.equals(after)) {
             return;
         }
-        Set<String> old = keysIn(column.kind(), before);
-        Set<String> now = keysIn(column.kind(), after);
+        String kind = column.kind();
+        Set<String> names = keysIn(kind, after);
+        Set<String> oldNames = keysIn(kind, before);
         Change change = unsent.computeIfAbsent(session, any -> new TreeMap<>())
-                .computeIfAbsent(column.kind(), any -> new Change(new HashSet<>(), new TreeMap<>()));
-        now.stream().filter(key -> !old.contains(key)).forEach(change.added::add);
-        old.stream().filter(key -> !now.contains(key))
-                .forEach(key -> change.dropped.computeIfAbsent(column.delay(), any -> new HashSet<>()).add(key));
+                .computeIfAbsent(kind, any -> new Change(new HashSet<>(), new TreeMap<>(), new HashMap<>()));
+        List<String> gained = names.stream().filter(name -> !oldNames.contains(name)).sorted().toList();
+        gained.forEach(name -> change.added.addAll(neededBy(kind, name)));
+        Set<String> dropped = new HashSet<>();
+        oldNames.forEach(name -> dropped.add(fileOf(kind, name)));
+        names.forEach(name -> dropped.remove(fileOf(kind, name)));
+        for (String key : dropped) {
+            change.dropped.computeIfAbsent(column.delay(), any -> new HashSet<>()).add(key);
+            if (!gained.isEmpty()) {
+                change.successors.put(key, fileOf(kind, gained.get(0)));
+            }
+        }
     }
 
     void send(SharedSessionContract session) {
@@ -72,10 +86,29 @@ final class FileKeys {
         }
     }
 
-    void drop(Connection connection, String kind, String key, Duration delay) throws SQLException {
-        if (hasOutbox(client.outbox(kind).table(), connection)) {
-            client.outbox(kind).enqueue(connection, key, null, delay);
+    /** A replaced file keeps its row, which knows the successor. */
+    void drop(Connection connection, String kind, String name, Duration delay) throws SQLException {
+        Outbox outbox = client.outbox(kind);
+        String key = fileOf(kind, name);
+        if (hasOutbox(outbox.table(), connection) && outbox.table().successors(connection, kind, key).isEmpty()) {
+            outbox.enqueue(connection, key, null, delay);
         }
+    }
+
+    private Store storeOf(String kind) {
+        return settings.containsKey(kind) ? settings.get(kind).store : null;
+    }
+
+    private String fileOf(String kind, String name) {
+        String key = storeOf(kind) == null ? name : storeOf(kind).canonicalKey(name);
+        return OutboxTable.isKey(key) ? key : name;
+    }
+
+    /** With the name itself, under which an earlier release may have queued the file. */
+    private List<String> neededBy(String kind, String name) {
+        String key = fileOf(kind, name);
+        return Stream.concat(Stream.of(name, key), Links.targetsOf(storeOf(kind), key).stream())
+                .filter(OutboxTable::isKey).toList();
     }
 
     /** A declared placeholder is never deleted, so it needs neither a row nor a lock. */
@@ -128,7 +161,11 @@ final class FileKeys {
             }
         }
         for (Map.Entry<Duration, Set<String>> dropped : change.dropped.entrySet()) {
-            outbox.enqueueAll(connection, dropped.getValue(), null, dropped.getKey());
+            Map<String, String> replaced = new HashMap<>(change.successors);
+            replaced.keySet().retainAll(dropped.getValue());
+            List<String> cleared = dropped.getValue().stream().filter(key -> !replaced.containsKey(key)).toList();
+            outbox.enqueueAll(connection, cleared, null, dropped.getKey());
+            outbox.table().storeReplaced(connection, kind, replaced, dropped.getKey());
         }
     }
 

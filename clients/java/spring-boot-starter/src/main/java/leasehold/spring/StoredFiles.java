@@ -59,7 +59,7 @@ final class StoredFiles implements ItemHandlers.Deleters, SmartInitializingSingl
         settings.forEach((name, options) -> {
             require(kinds.containsKey(name),
                     "the FileKind " + name + " needs an entity with @StoredFile(kind = \"" + name + "\")");
-            options.queue = new FileQueue(new FileKeys(client, Map.of()), kinds.get(name).database, name,
+            options.queue = new FileQueue(new FileKeys(client, Map.of(name, options)), kinds.get(name).database, name,
                     kinds.get(name).longestDelay());
         });
         var environment = beans.getBean(Environment.class);

@@ -10,6 +10,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
@@ -129,6 +130,22 @@ public record Column(String table, String column, boolean contains, UnaryOperato
         return found.stream().map(this::keyIn).filter(named -> named != null && !named.isEmpty()).toList();
     }
 
+    /** The names that a store with this spelling may change. */
+    void unusual(Connection connection, Scope scope, Spelling spelling, Consumer<String> each) throws SQLException {
+        for (Place place : select(connection, scope)) {
+            boolean hasNoPaths = "scalar".equals(place.sort()) || "bytes".equals(place.sort());
+            if (place.obstacle() != null || hasNoPaths || !isKey(place)) {
+                continue;
+            }
+            if (key != null || spelling == Spelling.ANY) {
+                values(connection, place, "", List.of(),
+                        value -> Optional.ofNullable(keyIn(value)).filter(spelling::mayChange).ifPresent(each));
+            } else {
+                untidy(connection, place, each);
+            }
+        }
+    }
+
     boolean isText(Place place) {
         return contains || "compound".equals(place.sort());
     }
@@ -179,6 +196,14 @@ public record Column(String table, String column, boolean contains, UnaryOperato
         String condition = patterns.isEmpty() ? place.value() + " IS NOT NULL"
                 : String.join(" OR ", Collections.nCopies(patterns.size(), place.text() + " LIKE ?"));
         read(connection, place, place.text(), condition, patterns, keys, each);
+    }
+
+    /** On PostgreSQL, a lenient collation has no LIKE. */
+    private static void untidy(Connection connection, Place place, Consumer<String> each) throws SQLException {
+        String compared = place.value() + (Dialect.of(connection) == Dialect.POSTGRESQL ? "::text COLLATE \"C\"" : "");
+        List<String> patterns = Spelling.UNTIDY_PATTERNS;
+        String condition = String.join(" OR ", Collections.nCopies(patterns.size(), compared + " LIKE ? ESCAPE '!'"));
+        read(connection, place, place.value(), condition, patterns, List.of(), each);
     }
 
     private static void read(Connection connection, Place place, String selected, String condition,

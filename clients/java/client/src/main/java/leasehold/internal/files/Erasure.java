@@ -2,69 +2,165 @@ package leasehold.internal.files;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Stream;
 import leasehold.Finding;
 import leasehold.Handler;
+import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 import leasehold.internal.text.Say;
 
 /**
- * Removes one file and its quarantined copies at once. The outbox's row stays, so that the worker still calls
- * {@code forget}. The worker then replaces the key's fate, so the record also stands under ~erased/KEY.
+ * Removes one file at once, with its quarantined copies and its old versions. The outbox's row stays, so that the
+ * worker still calls {@code forget}. The worker then replaces the key's fate, so the record also stands under
+ * ~erased/KEY.
  */
-public record Erasure(Site site, String key, String actor, String reason) {
+public final class Erasure {
+    /** MySQL's column cannot hold a list of a thousand versions. */
+    private static final int REASON_MAX = 2000;
+
+    private final Site site;
+    private final String name;
+    /** The file's own, and then those to which it is a link. */
+    private final List<String> keys = new ArrayList<>();
+    private final List<String> remaining = new ArrayList<>();
+    private Exception unlisted;
+
+    public Erasure(Site site, String name) {
+        this.site = site;
+        this.name = name;
+        keys.add(site.store().canonicalKey(name));
+    }
+
     /** The record comes first, because a crash must not lose who asked. */
-    public Finding run(Handler<String, Exception> after) throws Exception {
+    public Finding run(String actor, String reason, Handler<String, Exception> after) throws Exception {
         if (actor.isBlank() || reason.isBlank()) {
             throw new IllegalArgumentException(Say.ERASE_NEEDS_ACTOR.of());
         }
-        if (!isAnywhere() && !wasAskedFor()) {
-            return new Finding("failed", key, null, Say.NOTHING_TO_ERASE.of());
+        followLinks();
+        if (!isAnywhere() && versions().isEmpty() && !wasAskedFor()) {
+            return finding("failed", Say.NOTHING_TO_ERASE.of());
         }
         String detail = note("deleted", Say.ERASED_BY.of(actor, reason));
         try {
-            for (int round = 0; round < 2; round++) { // a worker may be moving it in either direction
-                site.store().delete(key);
-                site.quarantine().delete(site.quarantine().copiesOf(key));
-            }
-            if (isAnywhere()) {
-                throw new IOException("the store still has it");
-            }
+            delete();
         } catch (Exception error) {
-            return new Finding("failed", key, null, note("kept", Say.ERASE_FAILED.of(actor, error)));
+            return finding("failed", note("kept", Say.ERASE_FAILED.of(actor, error)));
         }
+        if (!remaining.isEmpty()) {
+            detail = note("deleted", detail + "; " + Say.COPIES_REMAIN.of(String.join(", ", remaining)));
+        }
+        Map<String, String> used;
         try {
-            after.handle(key);
-            Map<String, String> used = site.check().findUsed(List.of(key));
-            return new Finding("erased", key, null,
-                    used.isEmpty() ? detail : Say.ERASED_IN_USE.of(Objects.toString(used.get(key), "your check")));
+            for (String key : keys) {
+                after.handle(key);
+            }
+            used = site.check().findUsed(keys);
         } catch (Exception error) {
-            return new Finding("failed", key, null, Say.ERASE_UNFINISHED.of(error));
+            return finding("failed", remaining.isEmpty() ? Say.ERASE_UNFINISHED.of(error) : detail);
+        }
+        if (!remaining.isEmpty()) {
+            return finding("failed", detail);
+        }
+        if (!used.isEmpty()) {
+            detail = Say.ERASED_IN_USE.of(Objects.toString(used.get(Collections.min(used.keySet())), "your check"));
+        }
+        return finding("erased", detail);
+    }
+
+    private void followLinks() throws Exception {
+        for (int at = 0; at < keys.size(); at++) {
+            List<String> places = new ArrayList<>(site.quarantine().copiesOf(keys.get(at)));
+            places.add(keys.get(at));
+            for (String place : places) {
+                String target = Links.targetOf(site.store(), place);
+                if (target != null && !Links.isFolder(target) && !keys.contains(target)) {
+                    (Links.isFileOfStore(target) ? keys : remaining).add(target);
+                }
+            }
         }
     }
 
+    private void delete() throws Exception {
+        for (int round = 0; round < 2; round++) { // a worker may be moving it in either direction
+            for (int at = keys.size() - 1; at >= 0; at--) { // after a failure, a link still leads to what is left
+                site.store().delete(keys.get(at));
+            }
+            site.quarantine().delete(copies());
+        }
+        if (isAnywhere()) {
+            throw new IOException("the store still has it");
+        }
+        List<Quarantine.Version> versions = versions();
+        for (Quarantine.Version version : versions) {
+            try {
+                site.store().deleteStoredVersion(version.key(), version.id());
+            } catch (Exception error) {
+                Link.LOG.warn("version {} of {} was not deleted: {}", version.id(), version.key(), error.toString());
+            }
+        }
+        if (!versions.isEmpty()) {
+            versions().forEach(version -> remaining.add(version.key() + " (version " + version.id() + ")"));
+        }
+    }
+
+    private List<String> copies() throws Exception {
+        List<String> copies = new ArrayList<>(site.quarantine().copiesOf(name));
+        for (String target : keys.subList(1, keys.size())) {
+            copies.addAll(0, site.quarantine().copiesOf(target));
+        }
+        return copies;
+    }
+
     private boolean isAnywhere() throws Exception {
-        return site.store().exists(key) || !site.quarantine().copiesOf(key).isEmpty();
+        for (String key : keys) {
+            if (site.store().exists(key)) {
+                return true;
+            }
+        }
+        return !copies().isEmpty();
+    }
+
+    /** A store without versions may refuse the question, so that is only mentioned. */
+    private List<Quarantine.Version> versions() {
+        List<Quarantine.Version> versions = new ArrayList<>();
+        try {
+            for (String key : keys) {
+                versions.addAll(site.quarantine().versionsOf(key));
+            }
+        } catch (Exception error) {
+            unlisted = error;
+        }
+        return versions;
     }
 
     /** A repetition calls the hook again. */
     private boolean wasAskedFor() throws Exception {
         boolean[] answer = new boolean[1];
-        site.database().inTransaction(one -> answer[0] = site.outbox().table().hasFate(one, site.kind(), ownKey()));
+        site.database().inTransaction(connection ->
+                answer[0] = site.outbox().table().hasFate(connection, site.kind(), recordKey(keys.get(0))));
         return answer[0];
     }
 
-    private String ownKey() {
+    private static String recordKey(String key) {
         byte[] own = Wire.utf8("~erased/" + key);
         String cut = new String(own, 0, Math.min(own.length, Wire.NAME_BYTES), StandardCharsets.UTF_8);
         return cut.replaceAll("\ufffd+$", "");
     }
 
     private String note(String fate, String text) throws Exception {
-        List<String> keys = List.of(key, ownKey());
-        site.database().inTransaction(one -> site.outbox().table().remember(one, site.kind(), keys, fate, text));
+        List<String> all = keys.stream().flatMap(key -> Stream.of(key, recordKey(key))).toList();
+        site.database().inTransaction(connection ->
+                site.outbox().table().remember(connection, site.kind(), all, fate, Wire.reason(text, REASON_MAX)));
         return text;
+    }
+
+    private Finding finding(String outcome, String detail) {
+        String text = unlisted == null ? detail : Say.VERSIONS_UNCHECKED.of(detail, unlisted.getMessage());
+        return new Finding(outcome, name, null, text);
     }
 }

@@ -62,15 +62,61 @@ public record Folder(Path root) implements Store {
         list(folder, each, (name, error) -> Link.LOG.warn("{}: {}", name, Say.FOLDER_UNREADABLE.of(error)));
     }
 
+    @Override
+    public String canonicalKey(String name) {
+        return paths().canonicalKey(name);
+    }
+
+    @Override
+    public void storedVersions(String prefix, BiConsumer<String, String> each) {
+        // A folder keeps no versions.
+    }
+
+    FolderPaths paths() {
+        return new FolderPaths(root.toAbsolutePath());
+    }
+
+    /** Each link with its target, also those in the quarantine. The report names the folders that cannot be read. */
+    void links(BiConsumer<String, String> each) throws IOException {
+        try {
+            Path top = root.toRealPath();
+            walk(top, "", (name, error) -> { }, (file, facts) -> {
+                String target = facts.isSymbolicLink() ? paths().targetOf(keyOf(top, file)) : null;
+                if (target != null) {
+                    String key = keyOf(top, file);
+                    String place = Objects.toString(Quarantine.originalOf(key), key);
+                    each.accept(Links.isFolder(target) ? key + "/" : place, target);
+                }
+            });
+        } catch (NoSuchFileException | AccessDeniedException unlisted) {
+            Link.LOG.debug("the folder's links cannot be listed: {}", unlisted.toString());
+        }
+    }
+
+    boolean isOneFile(String key, String other) throws IOException {
+        try {
+            return Files.isSameFile(root.resolve(key), root.resolve(other));
+        } catch (NoSuchFileException missing) {
+            return false;
+        }
+    }
+
     /** It goes on after an inner folder that cannot be read. */
     void list(String folder, Consumer<Listed> each, BiConsumer<String, Exception> skip) throws IOException {
         Path top = root.toRealPath();
+        walk(top, folder, skip, (file, facts) -> {
+            if (!facts.isSymbolicLink() || !Files.isDirectory(file)) {
+                each.accept(new Listed(keyOf(top, file), facts.size(), facts.lastModifiedTime().toInstant()));
+            }
+        });
+    }
+
+    private static void walk(Path top, String folder, BiConsumer<String, Exception> skip,
+            BiConsumer<Path, BasicFileAttributes> each) throws IOException {
         Files.walkFileTree(top.resolve(folder), new SimpleFileVisitor<>() {
             @Override
             public FileVisitResult visitFile(Path file, BasicFileAttributes facts) {
-                if (!facts.isSymbolicLink() || !Files.isDirectory(file)) {
-                    each.accept(new Listed(keyOf(top, file), facts.size(), facts.lastModifiedTime().toInstant()));
-                }
+                each.accept(file, facts);
                 return FileVisitResult.CONTINUE;
             }
 
@@ -114,7 +160,7 @@ public record Folder(Path root) implements Store {
         }
     }
 
-    private static String keyOf(Path top, Path file) {
+    static String keyOf(Path top, Path file) {
         return top.relativize(file).toString().replace(top.getFileSystem().getSeparator(), "/");
     }
 

@@ -35,6 +35,7 @@ final class Orphans implements Closeable {
     private final Spool unnamed = new Spool();
     private final Spool values = new Spool();
     private final Spool strays = new Spool();
+    private final Originals originals = new Originals();
     private final Map<String, Long> used = new HashMap<>();
 
     Orphans(Site site, Consumer<Finding> out) throws IOException {
@@ -54,6 +55,12 @@ final class Orphans implements Closeable {
 
     void addUsed(String key) {
         used.merge(folderOf(key, used.keySet()), 1L, Long::sum);
+        originals.add(key);
+    }
+
+    /** It may come back, and would then need its thumbnails. */
+    void addQueued(String key) {
+        originals.add(key);
     }
 
     /** A checked column's value that is more than a key of the store. An unmatched one leads to no file there. */
@@ -61,20 +68,22 @@ final class Orphans implements Closeable {
         values.add(value, label, String.valueOf(isUnmatched));
     }
 
-    void judge() throws Exception {
+    void judge(Aliases aliases) throws Exception {
         List<String[]> page = new ArrayList<>();
         unnamed.read(row -> {
             if (page.add(row) && page.size() == Site.PAGE) {
-                judge(page);
+                judge(page, aliases);
             }
         });
         if (!page.isEmpty()) {
-            judge(page);
+            judge(page, aliases);
         }
     }
 
-    private void judge(List<String[]> page) throws Exception {
-        var mentions = new Mentions(page.stream().map(row -> row[0]).toList());
+    private void judge(List<String[]> page, Aliases aliases) throws Exception {
+        List<String> names = page.stream().map(row -> row[0]).toList();
+        Map<String, String> derived = originals.find(names);
+        var mentions = new Mentions(names);
         Set<String> withoutDoubt =
                 page.stream().map(row -> baseOf(row[0])).collect(Collectors.toCollection(HashSet::new));
         Map<String, String> labels = new HashMap<>();
@@ -96,9 +105,18 @@ final class Orphans implements Closeable {
             if (label != null || isLeaving) {
                 continue;
             }
+            if (derived.containsKey(row[0])) {
+                String detail = Say.DERIVED_FROM.of(derived.get(row[0]));
+                out.accept(new Finding("derived", row[0], Long.valueOf(row[1]), detail));
+                continue;
+            }
             out.accept(new Finding("orphan", row[0], Long.valueOf(row[1]),
                     isOld ? "older than the delay" : "newer than the delay"));
-            if (isOld) {
+            if (isOld && !site.store().canonicalKey(row[0]).equals(row[0])) {
+                strays.add(row[0], row[1], "the store opens another file under this name");
+            } else if (isOld && aliases.isTarget(row[0])) {
+                strays.add(row[0], row[1], "a link leads to it, and must be purged first");
+            } else if (isOld) {
                 strays.add(row[0], row[1],
                         withoutDoubt.contains(baseOf(row[0])) ? "" : "a row may name it in another spelling");
             }
@@ -147,7 +165,7 @@ final class Orphans implements Closeable {
 
     @Override
     public void close() throws IOException {
-        for (Spool spool : List.of(unnamed, values, strays)) {
+        for (Closeable spool : List.of(unnamed, values, strays, originals)) {
             spool.close();
         }
     }

@@ -78,8 +78,9 @@ public final class Proof {
     /** A store may refuse to look for a value that is no key. */
     private String find(List<String> keys) throws CannotTell, InterruptedException {
         int errors = 0;
-        for (String key : keys) {
+        for (String name : keys) {
             try {
+                String key = store.canonicalKey(name);
                 if (store.exists(key) || isOn && !quarantine.copiesOf(key).isEmpty()) {
                     return key;
                 }
@@ -98,7 +99,8 @@ public final class Proof {
 
     /** It lies beside a real file, because a policy may allow only some folders. */
     private String probe(String beside) {
-        String key = beside.substring(0, beside.lastIndexOf('/') + 1) + ".leasehold-probe-" + Quarantine.token();
+        String folder = beside.substring(0, beside.lastIndexOf('/') + 1);
+        String key = store.canonicalKey(folder + ".leasehold-probe-" + Quarantine.token());
         try {
             store.putProbe(key);
         } catch (UnsupportedOperationException none) {

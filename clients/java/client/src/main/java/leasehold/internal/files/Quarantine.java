@@ -7,8 +7,10 @@ import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HexFormat;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import leasehold.Store;
@@ -30,8 +32,20 @@ public final class Quarantine {
             Pattern.quote(HIDDEN) + "(.+)/[0-9a-f]{32}|" + Pattern.quote(FOLDER) + "(.+)", Pattern.DOTALL);
     private static final SecureRandom RANDOM = new SecureRandom();
 
-    /** The reason may be null. */
-    public record Fate(String name, String reason, boolean needsPurge) {}
+    /**
+     * What a worker has decided for a key.
+     *
+     * @param reason may be null
+     * @param successor null, or the key for whose sake the file is kept and checked again later
+     * @param isLost the worker would have kept the file, but it is gone
+     */
+    public record Fate(String name, String reason, boolean needsPurge, String successor, boolean isLost) {
+        public Fate(String name, String reason, boolean needsPurge) {
+            this(name, reason, needsPurge, null, false);
+        }
+    }
+
+    record Version(String key, String id) {}
 
     private final Store store;
     /** Whether a listing has found the first file that was moved. Null until then. */
@@ -57,9 +71,9 @@ public final class Quarantine {
     public Fate keep(String key, String reason, boolean isPurge) throws Exception {
         List<String> copies = copiesOf(key);
         if (copies.isEmpty()) {
-            return new Fate("kept", reason, false);
+            return leave(key, reason);
         }
-        if (!store.exists(key)) {
+        if (!store.exists(store.canonicalKey(key))) {
             bringBack(key, copies);
             return new Fate("restored", reason, false);
         }
@@ -69,9 +83,24 @@ public final class Quarantine {
         return new Fate("kept", reason, !isPurge);
     }
 
-    public Fate remove(String key, boolean isPurge) throws Exception {
+    /** The fate of a file in use that needs no move. */
+    public Fate leave(String key, String reason) throws InterruptedException {
+        try {
+            if (store != null && !store.exists(store.canonicalKey(key)) && copiesOf(key).isEmpty()) {
+                return new Fate("kept", Say.FILE_LOST.of(Objects.toString(reason, "your check")), false, null, true);
+            }
+        } catch (InterruptedException interrupt) {
+            throw interrupt;
+        } catch (Exception error) { // the worker may only be allowed to delete
+            Link.LOG.debug("the store does not say whether it has {}: {}", key, error.toString());
+        }
+        return new Fate("kept", reason, false);
+    }
+
+    public Fate remove(String name, boolean isPurge) throws Exception {
+        String key = store.canonicalKey(name);
         boolean isThere = store.exists(key);
-        List<String> copies = copiesOf(key);
+        List<String> copies = copies(key, name);
         if (isPurge) {
             delete(copies);
             return isThere ? new Fate("kept", "it is in the store again", false) : new Fate("deleted", null, false);
@@ -83,12 +112,21 @@ public final class Quarantine {
     }
 
     /** The newest comes first. There are several only after a crash, or if two workers had the key. */
-    List<String> copiesOf(String key) throws Exception {
-        List<String> copies = new ArrayList<>(hiddenCopies(key));
-        if (store.exists(FOLDER + key)) {
-            copies.add(FOLDER + key);
+    List<String> copiesOf(String name) throws Exception {
+        return copies(store.canonicalKey(name), name);
+    }
+
+    /** Those of the file, and of each copy that it has ever had. */
+    Set<Version> versionsOf(String key) throws Exception {
+        Set<Version> versions = new LinkedHashSet<>();
+        for (String place : List.of(key, FOLDER + key, HIDDEN + key + "/")) {
+            store.storedVersions(place, (found, id) -> {
+                if (key.equals(found) || key.equals(originalOf(found))) {
+                    versions.add(new Version(found, id));
+                }
+            });
         }
-        return copies;
+        return versions;
     }
 
     /** It takes the place of an older copy, so that two workers with one key never delete each other's. */
@@ -115,15 +153,38 @@ public final class Quarantine {
         delete(copies.stream().filter(one -> !one.equals(kept)).toList());
     }
 
-    void bringBack(String key, List<String> copies) throws Exception {
-        store.move(copies.get(0), key);
-        delete(copies.subList(1, copies.size()));
+    /** A link comes back with the file to which it leads. */
+    void bringBack(String name, List<String> ownCopies) throws Exception {
+        String key = store.canonicalKey(name);
+        List<String> copies = ownCopies;
+        for (int round = 0; round <= Links.MAX && !copies.isEmpty(); round++) {
+            store.move(copies.get(0), key);
+            delete(copies.subList(1, copies.size()));
+            List<String> targets = Links.targetsOf(store, key);
+            if (targets.isEmpty()) {
+                return;
+            }
+            key = targets.get(targets.size() - 1);
+            copies = store.exists(key) ? List.of() : copiesOf(key);
+        }
     }
 
     void delete(List<String> copies) throws Exception {
         for (String copy : copies) {
             store.delete(copy);
         }
+    }
+
+    /** Up to release 0.7.0, a file that was named through a link to its folder was put away under that name. */
+    private List<String> copies(String key, String name) throws Exception {
+        List<String> copies = new ArrayList<>();
+        for (String spelled : name.equals(key) || Spelling.isUntidy(name) ? List.of(key) : List.of(key, name)) {
+            copies.addAll(hiddenCopies(spelled));
+            if (store.exists(FOLDER + spelled)) {
+                copies.add(FOLDER + spelled);
+            }
+        }
+        return copies;
     }
 
     private List<String> hiddenCopies(String key) throws Exception {

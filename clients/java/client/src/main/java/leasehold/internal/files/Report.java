@@ -72,6 +72,10 @@ public final class Report {
     private final Map<String, String> unchecked = new TreeMap<>();
     private final Map<String, LongSummaryStatistics> elsewhere = new TreeMap<>();
     private final List<Finding> unreadable = new ArrayList<>();
+    private final Map<String, String> successors = new HashMap<>();
+    private final Set<String> unlistedSuccessors = new HashSet<>();
+    private final Spelling spelling;
+    private Aliases aliases;
     private Sieve sieve;
     private Orphans orphans;
 
@@ -80,6 +84,7 @@ public final class Report {
         this.delay = delay;
         this.out = out;
         this.progress = progress;
+        spelling = Spelling.of(site.store());
     }
 
     /** {@code queue} is the prefix of the orphans to queue, or null. */
@@ -91,13 +96,13 @@ public final class Report {
             }
             read();
             compare();
-            orphans.judge();
+            orphans.judge(aliases);
             remark();
             var search = new Search(site, usedNames, names);
             search.run(out, progress);
             orphans.byFolder(Objects.toString(queue, ""), search.found);
-            for (String type : List.of("used", "queued", "quarantined", "orphan", "mentioned", "missing")) {
-                if (countOf(type) > 0 || !type.equals("mentioned")) {
+            for (String type : List.of("used", "queued", "quarantined", "orphan", "derived", "mentioned", "missing")) {
+                if (countOf(type) > 0 || !List.of("derived", "mentioned").contains(type)) {
                     out.accept(new Finding("total", type, bytes.getOrDefault(type, 0L), "" + countOf(type)));
                 }
             }
@@ -134,8 +139,11 @@ public final class Report {
                 }
             }
         });
+        successors.putAll(site.successors(null));
+        unlistedSuccessors.addAll(successors.values());
         Instant old = Instant.now().minus(delay);
         site.list("", one -> {
+            unlistedSuccessors.remove(one.key());
             String original = Quarantine.originalOf(one.key());
             note("objects", Objects.toString(original, one.key()),
                     original != null ? "copy" : one.changed().isAfter(old) ? "new" : "old", String.valueOf(one.size()));
@@ -144,8 +152,9 @@ public final class Report {
             throw new LeaseException(Say.STORE_EMPTY.of());
         }
         progress.accept("read all " + countOf("objects") + " objects");
+        aliases = new Aliases(site.store());
         site.database().inTransaction(connection -> {
-            site.outbox().table().keys(connection, site.kind(), key -> note("queued keys", key, "queued", ""));
+            site.outbox().table().keys(connection, site.kind(), key -> note("queued keys", keyOf(key), "queued", ""));
             for (Column column : site.declared().columns()) {
                 column.uses(connection, site.declared().scope(), this::noteUse);
             }
@@ -168,12 +177,19 @@ public final class Report {
             case UNCHECKED -> unchecked.put(place.label(), value);
             case TEXT -> sieve.find(value).forEach(stem -> partOf(stem).add(stem, "mention", place.label(), isOwn));
             case FOREIGN -> orphans.addValue(value, place.label(), true);
-            default -> partOf(stemOf(value)).add(value, sort == Column.Sort.KEY ? "row" : "use", place.label(), isOwn);
+            default -> {
+                String key = keyOf(value);
+                partOf(stemOf(key)).add(key, sort == Column.Sort.KEY ? "row" : "use", place.label(), isOwn);
+            }
         }
         if (sort == Column.Sort.POSSIBLE_KEY) {
             orphans.addValue(value, place.label(), false);
         }
         tick("rows");
+    }
+
+    private String keyOf(String name) {
+        return spelling.mayChange(name) ? site.store().canonicalKey(name) : name;
     }
 
     /** A key's facts go to the same part as the mentions of its name. */
@@ -228,17 +244,28 @@ public final class Report {
 
     private void check(Map<String, Facts> doubtful) throws Exception {
         Map<String, String> used = site.declared().rest().findUsed(List.copyOf(doubtful.keySet()));
-        doubtful.forEach((key, facts) -> judge(key, facts, used.containsKey(key), used.get(key)));
+        var linked = doubtful.keySet().stream().filter(key -> !used.containsKey(key) && aliases.isLinked(key)).toList();
+        site.check().findUsed(linked).forEach((key, reason) -> {
+            if (reason != null) { // otherwise only a lenient collation matches, and the row opens another file
+                used.put(key, reason);
+            }
+        });
+        for (String key : doubtful.keySet()) {
+            judge(key, doubtful.get(key), used.containsKey(key), used.get(key));
+        }
         doubtful.clear();
     }
 
-    private void judge(String key, Facts facts, boolean isUsed, String reason) {
+    private void judge(String key, Facts facts, boolean isUsed, String reason) throws Exception {
         if (isUsed ? usedNames.size() < USED_SAMPLE : names.size() < Site.PAGE) {
             (isUsed ? usedNames : names).add(key);
         }
         if (isUsed && facts.size != null) {
             count("used", facts.size);
             orphans.addUsed(key);
+        } else if (facts.isQueued) {
+            orphans.addQueued(key);
+            Links.targetsOf(site.store(), key).forEach(orphans::addQueued);
         }
         if (!facts.isQueued && facts.copySize != null) {
             orphans.addCopy(key, facts.copySize);
@@ -248,8 +275,7 @@ public final class Report {
             String wait = facts.isQueued ? "waits for its purge" : "no purge is queued";
             tell("quarantined", key, facts.copySize, isUsed && facts.size == null ? use + ": restore it" : wait);
         } else if (facts.isQueued) {
-            String end = site.hasQuarantine() ? "quarantined" : "deleted";
-            tell("queued", key, facts.size, isUsed ? "would be kept: " + use : "would be " + end);
+            tell("queued", key, facts.size, isUsed ? "would be kept: " + use : verdictOnUnused(key));
         }
         if (!isUsed && (facts.size != null || facts.copySize != null)) {
             orphans.add(key, Objects.requireNonNullElse(facts.copySize, facts.size),
@@ -260,13 +286,25 @@ public final class Report {
             if (isMissing(key)) {
                 tell("missing", key, null, use);
             }
+        } else if (facts.hasRow && facts.size != null && aliases.isLink(key) && isMissing(key)) {
+            tell("missing", key, null, use);
         }
+    }
+
+    private String verdictOnUnused(String key) throws Exception {
+        String successor = successors.get(key);
+        boolean isSuspect = unlistedSuccessors.contains(successor) || aliases.isLink(successor);
+        String doubt = isSuspect ? new Successors(site, key).doubt(successor) : null;
+        if (doubt != null) {
+            return "would be kept: " + doubt;
+        }
+        return site.hasQuarantine() ? "would be quarantined" : "would be deleted";
     }
 
     /** It may have been uploaded since the listing. A store may refuse to look for a value that is no key. */
     private boolean isMissing(String key) {
         try {
-            return !site.store().exists(key);
+            return !Links.canOpen(site.store(), key);
         } catch (Exception refusal) {
             return true;
         }

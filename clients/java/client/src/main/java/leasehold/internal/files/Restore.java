@@ -42,7 +42,7 @@ public final class Restore {
     /** Returns all findings so far. */
     List<Finding> ifUsed(List<String> page) throws Exception {
         for (Map.Entry<String, String> used : new TreeMap<>(site.check().findUsed(page)).entrySet()) {
-            if (!site.store().exists(used.getKey())) {
+            if (!site.store().exists(site.store().canonicalKey(used.getKey()))) {
                 findings.add(restore(used.getKey(), used.getValue()));
             }
         }
@@ -50,9 +50,10 @@ public final class Restore {
     }
 
     /** The key's lock keeps a purge away meanwhile. */
-    private Finding restore(String key, String reason) throws InterruptedException {
+    private Finding restore(String name, String reason) throws InterruptedException {
+        String key = site.store().canonicalKey(name);
         try {
-            List<String> copies = site.quarantine().copiesOf(key);
+            List<String> copies = site.quarantine().copiesOf(name);
             if (copies.isEmpty()) {
                 return new Finding("failed", key, null, "it is not in the quarantine");
             }

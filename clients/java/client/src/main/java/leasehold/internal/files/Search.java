@@ -14,6 +14,7 @@ import leasehold.Finding;
 import leasehold.internal.files.Catalog.Place;
 import leasehold.internal.jdbc.Rows;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Say;
 
 /** Searches the columns that nobody has declared for the names of files. */
 final class Search {
@@ -85,8 +86,8 @@ final class Search {
                 namingUnused.put(place.label(), obstacle == null);
             }
             if (!names.isEmpty()) {
-                out.accept(new Finding("column", place.label(), null, (contains ? "contains " : "holds ")
-                        + names.size() + " of the names, such as " + Collections.min(names)));
+                out.accept(new Finding("column", place.label(), null,
+                        Say.COLUMN_FOUND.of(contains ? "contains" : "holds", names.size(), Collections.min(names))));
             }
             if (obstacle != null) {
                 out.accept(new Finding("unsearched", place.label(), null, obstacle));

@@ -3,6 +3,7 @@ package leasehold.internal.files;
 import java.io.UncheckedIOException;
 import java.sql.Connection;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
@@ -46,6 +47,13 @@ public record Site(String kind, Outbox outbox, Store store, Quarantine quarantin
         boolean[] answer = new boolean[1];
         database.inTransaction(connection -> answer[0] = outbox.table().haveBegun(connection, kind, keys));
         return answer[0];
+    }
+
+    /** That of one queued file, or those of all if the key is null. */
+    Map<String, String> successors(String key) throws Exception {
+        Map<String, String> found = new HashMap<>();
+        database.inTransaction(connection -> found.putAll(outbox.table().successors(connection, kind, key)));
+        return found;
     }
 
     void list(String folder, Consumer<Store.Listed> each, BiConsumer<String, Exception> skip)

@@ -11,6 +11,9 @@ import leasehold.Deleter;
 
 /** Asks the application which keys are in use. */
 public final class Usage {
+    /** As in the largest bundle. */
+    public static final int KEYS_PER_QUESTION = 1000;
+
     private Usage() {}
 
     /**

@@ -87,6 +87,10 @@ public interface Say {
     Message PROBE_REFUSED = new Message("store_unfit", "the quarantine is untested, because the store has refused a probe: {0}");
     Message QUARANTINE_GUESSABLE = new Message("store_unfit", "the store does not create or list folders in the quarantine, so a deleted file lies at .quarantine/KEY, where anybody can guess it: make the store do both, or make sure that nothing serves that folder");
     Message STORE_DOWN = new Message("store_down", "the store has failed for {0} files in a row, so the bundle waits: {1}");
+    Message SUCCESSOR_MISSING = new Message("successor_missing", "its row now names {0}, which the store does not have");
+    Message SUCCESSOR_ALIKE = new Message("successor_missing", "its row now names {0}, which may be the same file in this store");
+    Message FILE_LOST = new Message("file_lost", "{0} names it, but the store did not have it: other code may have deleted it directly");
+    Message COPIES_REMAIN = new Message("copies_remain", "the file is deleted, but these copies or versions remain: {0}");
     Message TABLES_UNSEEN = new Message("tables_unseen", "{0} cannot see which tables its chunks use, so it will not report one that is unprotected{1}");
     Message NO_OUTPUT = new Message("no_output", "{0} declares no output, so it cannot notice rows that other code has written, or start over by itself");
     Message NO_CHECK = new Message("no_check", "{0} seals a period that no check has compared with a control total");
@@ -175,6 +179,10 @@ public interface Say {
     Message COLUMN_NOT_TEXT = new Message(null, "it has bytes that are not UTF-8 text, as compressed or encrypted values have: check such a column with your own query");
     Message COLUMN_NOT_TEXTUAL = new Message(null, "{0} holds numbers or times, so it keeps no file unless your keys are such values: declare the column that has the text");
     Message URL_BASE_INVALID = new Message(null, "a base must be a URL or begin with /, as https://cdn.example/media/ does: {0}");
+    Message VERSIONS_UNCHECKED = new Message(null, "{0}; any old versions remain, because the store does not list them: {1}");
+    Message NAMED_OTHERWISE = new Message(null, "{0}, as {1}");
+    Message DERIVED_FROM = new Message(null, "its name seems to be derived from {0}, which is in use or may come back; if it is not needed, erase it");
+    Message COLUMN_FOUND = new Message(null, "{0} {1} of the names, such as {2} (declare the column if its rows need the files; ignore it if it is a log or an index of thumbnails, which would keep replaced files for good)");
     Message KEY_TAKEN = new Message(null, "the store has another file with this key");
     Message RESTORE_BUSY = new Message(null, "a worker is moving or purging it: try again");
     Message PIN_NOT_FOUND = new Message(null, "{0} has not finished: a new connection does not find its pin, so the database may have failed over");

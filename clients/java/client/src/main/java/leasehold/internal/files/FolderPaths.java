@@ -1,0 +1,82 @@
+package leasehold.internal.files;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+
+/** Which file of a folder a name means. The rules are in tests/clients/rules/paths.txt. */
+record FolderPaths(Path root) {
+    /** Resolves dots, doubled slashes and links to folders. A link to a file is an object of its own. */
+    String canonicalKey(String name) {
+        try {
+            return name.contains("://") || !(Spelling.isUntidy(name) || isBehindLink(name)) ? name : resolved(name);
+        } catch (InvalidPathException refusal) {
+            return name;
+        }
+    }
+
+    /** See {@link Links#targetOf}. A link in the quarantine is read as if it were in its place. */
+    String targetOf(String key) {
+        Path path;
+        try {
+            if (!Files.isSymbolicLink(root.resolve(key))) {
+                return null;
+            }
+            Path place = root.resolve(Objects.toString(Quarantine.originalOf(key), key));
+            path = place.resolveSibling(Files.readSymbolicLink(root.resolve(key)));
+        } catch (IOException | InvalidPathException noLink) {
+            return null;
+        }
+        Path real = real(path);
+        String end = Objects.toString(keyAt(real), real.toString());
+        if (Files.isDirectory(real)) {
+            return real.equals(real(root)) ? "" : end + "/";
+        }
+        return Objects.toString(keyAt(path), end);
+    }
+
+    private String resolved(String name) {
+        List<String> parts = Stream.of(name.split("/")).filter(part -> !part.isEmpty() && !part.equals(".")).toList();
+        String relative = String.join("/", parts);
+        for (String spelled : List.of(name, relative)) {
+            String key = keyAt(root.resolve(spelled));
+            if (key != null) {
+                return key;
+            }
+        }
+        return parts.isEmpty() || parts.contains("..") ? name : relative; // its folder is on another volume
+    }
+
+    private boolean isBehindLink(String name) {
+        for (int end = name.lastIndexOf('/'); end > 0; end = name.lastIndexOf('/', end - 1)) {
+            if (Files.isSymbolicLink(root.resolve(name.substring(0, end)))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Null if the path is not below the folder. */
+    private String keyAt(Path path) {
+        Path top = real(root);
+        Path file = path.getParent() == null ? path : real(path.getParent()).resolve(path.getFileName()).normalize();
+        return file.startsWith(top) && !file.equals(top) ? Folder.keyOf(top, file) : null;
+    }
+
+    /** Resolves as much of the path as exists. */
+    private static Path real(Path path) {
+        Path real = path.getRoot();
+        for (Path part : path) {
+            try {
+                real = real.resolve(part).toRealPath();
+            } catch (IOException missing) {
+                real = real.resolve(part).normalize();
+            }
+        }
+        return real;
+    }
+}

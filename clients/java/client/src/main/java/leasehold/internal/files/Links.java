@@ -1,0 +1,44 @@
+package leasehold.internal.files;
+
+import java.io.File;
+import java.util.ArrayList;
+import java.util.List;
+import leasehold.Store;
+
+/** Follows symbolic links. Only a folder has any. */
+public final class Links {
+    /** So many links in a row are followed, which also ends a circle. */
+    static final int MAX = 8;
+
+    private Links() {}
+
+    /** The further objects that opening this key needs. The last one has the content. The store may be null. */
+    public static List<String> targetsOf(Store store, String key) {
+        List<String> targets = new ArrayList<>();
+        String target = targetOf(store, key);
+        while (targets.size() < MAX && isFileOfStore(target)) {
+            targets.add(target);
+            target = targetOf(store, target);
+        }
+        return targets;
+    }
+
+    /** Null unless this is a link. A folder's key ends with a slash, and a place outside is an absolute path. */
+    static String targetOf(Store store, String key) {
+        return store instanceof Folder folder ? folder.paths().targetOf(key) : null;
+    }
+
+    static boolean isFolder(String target) {
+        return target.isEmpty() || target.endsWith("/");
+    }
+
+    static boolean isFileOfStore(String target) {
+        return target != null && !isFolder(target) && !new File(target).isAbsolute();
+    }
+
+    static boolean canOpen(Store store, String name) throws Exception {
+        String key = store.canonicalKey(name);
+        List<String> targets = targetsOf(store, key);
+        return store.exists(targets.isEmpty() ? key : targets.get(targets.size() - 1));
+    }
+}

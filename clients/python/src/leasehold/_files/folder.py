@@ -1,0 +1,154 @@
+"""The store for a folder of a file system. The rules for its names are in tests/clients/rules/paths.txt."""
+
+import contextlib
+import os
+import shutil
+from collections.abc import Iterable, Iterator
+from datetime import datetime, timezone
+from pathlib import Path
+
+from .. import _say as say
+from .._link.kafka import log
+from .quarantine import original_of
+from .store import HIDDEN, QUARANTINE, Listed, Skip, Spelling, Store, is_untidy
+
+
+class FolderStore(Store):
+    """A folder of a file system. Only its owner can enter the quarantine, so a web server's user cannot."""
+
+    def __init__(self, path: str | os.PathLike[str]) -> None:
+        self._root = Path(os.path.abspath(path))
+
+    def delete(self, key: str) -> None:
+        self._path(key).unlink(missing_ok=True)
+        self._prune(key)
+
+    def exists(self, key: str) -> bool:
+        with contextlib.suppress(FileNotFoundError, NotADirectoryError):
+            (path := self._path(key)).lstat()
+            return not os.path.isdir(path)
+        self._root.stat()  # a volume that is missing has not lost the file
+        return False
+
+    def move(self, source: str, target: str) -> None:
+        (self._root / QUARANTINE).mkdir(0o700, exist_ok=True)
+        (path := self._path(target)).parent.mkdir(parents=True, exist_ok=True)
+        shutil.move(self._path(source), path)
+        self._prune(source)
+
+    def put_probe(self, key: str) -> None:
+        (path := self._path(key)).parent.mkdir(parents=True, exist_ok=True)
+        path.write_text("A test of Leasehold's quarantine.")
+
+    def objects(self, folder: str) -> Iterator[tuple[str, int, datetime]]:
+        return self._walk(folder, lambda name, error: log.warning("%s: %s", name, say.FOLDER_UNREADABLE(error)))
+
+    def canonical_key(self, name: str) -> str:
+        """Resolves dots, doubled slashes and links to folders. A link to a file is an object of its own."""
+        if "://" in name or "\0" in name or not (is_untidy(name) or self._is_behind_link(name)):
+            return name
+        if os.path.isabs(name) and (key := self._key_at(name)):
+            return key
+        relative = name.strip("/")
+        if key := self._key_at(f"{self._root}/{relative}"):
+            return key
+        parts = [part for part in relative.split("/") if part not in ("", ".")]  # its folder is on another volume
+        return "/".join(parts) if parts and ".." not in parts else name
+
+    def stored_versions(self, prefix: str) -> Iterable[tuple[str, str]]:
+        return ()
+
+    def _spelling(self) -> Spelling:
+        return Spelling.PATHS if type(self).canonical_key is FolderStore.canonical_key else Spelling.ANY
+
+    def _is_behind_link(self, name: str) -> bool:
+        while name := name.rpartition("/")[0]:
+            if os.path.islink(f"{self._root}/{name}"):
+                return True
+        return False
+
+    def _key_at(self, path: str) -> str | None:
+        """None if the path is not below the folder."""
+        folder, base = os.path.split(path)
+        real = os.path.normpath(os.path.join(os.path.realpath(folder), base))
+        root = os.path.join(os.path.realpath(self._root), "")
+        return real.removeprefix(root).replace(os.sep, "/") if real.startswith(root) else None
+
+    def _target_of(self, key: str) -> str | None:
+        try:
+            written = os.readlink(f"{self._root}/{key}")
+        except (OSError, ValueError):
+            return None
+        path = os.path.join(self._root, os.path.dirname(original_of(key) or key), written)
+        real = os.path.realpath(path)
+        if os.path.isdir(real):
+            return "" if os.path.samefile(real, self._root) else f"{self._key_at(real) or real}/"
+        return self._key_at(path) or self._key_at(real) or real
+
+    def _links(self) -> Iterator[tuple[str, str]]:
+        """The report names the folders that cannot be read."""
+        with contextlib.suppress(FileNotFoundError, PermissionError):
+            for prefix, entry in self._entries("", lambda *_: None):
+                if entry.is_symlink() and (target := self._target_of(key := prefix + entry.name)) is not None:
+                    is_folder = not target or target.endswith("/")
+                    yield f"{key}/" if is_folder else original_of(key) or key, target
+
+    def _may_be_one_file(self, key: str, other: str) -> bool:
+        with contextlib.suppress(FileNotFoundError):
+            return os.path.samefile(f"{self._root}/{key}", f"{self._root}/{other}")
+        return False
+
+    def _readable(self, folder: str, skip: Skip) -> Iterator[Listed]:
+        """A subclass's listing may leave files out, which must then never be orphans."""
+        return self._walk(folder, skip) if type(self).objects is FolderStore.objects else self.objects(folder)
+
+    def _walk(self, folder: str, skip: Skip) -> Iterator[Listed]:
+        for prefix, entry in self._entries(folder, skip):
+            if entry.is_symlink() and os.path.isdir(entry):
+                continue
+            try:
+                status = entry.stat(follow_symlinks=False)
+            except FileNotFoundError:
+                continue
+            yield prefix + entry.name, status.st_size, datetime.fromtimestamp(status.st_mtime, timezone.utc)
+
+    def _entries(self, folder: str, skip: Skip) -> Iterator[tuple[str, os.DirEntry[str]]]:
+        """Each file and link, after the key of its folder."""
+        self._root.stat()
+        folders = [folder]
+        while folders:
+            try:
+                entries = os.scandir(self._root / (prefix := folders.pop()))
+            except (FileNotFoundError, NotADirectoryError):
+                continue
+            except PermissionError as error:
+                if prefix == folder:
+                    raise
+                skip(prefix, error)
+                continue
+            with entries:
+                for entry in entries:
+                    if entry.is_dir(follow_symlinks=False):
+                        folders.append(f"{prefix}{entry.name}/")
+                    else:
+                        yield prefix, entry
+
+    def _volume(self, _prefix: str) -> object:
+        with contextlib.suppress(OSError):
+            return (status := self._root.stat()).st_dev, status.st_ino
+        return None
+
+    def _is_blank(self, _prefix: str) -> bool:
+        with contextlib.suppress(FileNotFoundError), os.scandir(self._root) as entries:
+            return all(entry.name == "lost+found" for entry in entries)
+        return True
+
+    def _prune(self, key: str) -> None:
+        if key.startswith(HIDDEN):
+            with contextlib.suppress(OSError):
+                self._path(key).parent.rmdir()
+
+    def _path(self, key: str) -> Path:
+        if any(part in ("", ".", "..") for part in key.split("/")):
+            raise ValueError(say.KEY_OUTSIDE(repr(key)))
+        return self._root / key

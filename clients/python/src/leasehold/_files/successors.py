@@ -1,0 +1,57 @@
+"""Keeps a replaced file while its row's new name opens nothing. The rules are in tests/clients/rules/successors.txt."""
+
+import posixpath
+import unicodedata
+
+from .. import _say as say
+from .._db import outbox
+from .site import Site
+
+RECHECK_S = 7 * 86400
+_RENAMES_MAX = 100  # it ends a circle
+
+
+def doubt_about(site: Site, kind: str, key: str, successor: str) -> str | None:
+    """Why the unused file must stay, if it must. The row may have been renamed again since."""
+    for _ in range(_RENAMES_MAX):
+        if _is_stored(site, key, successor):
+            is_same = _may_be_one_file(site, key, successor) and site.find_used([successor])
+            return say.SUCCESSOR_ALIKE(successor) if is_same else None
+        if site.find_used([successor]):
+            return say.SUCCESSOR_MISSING(successor)
+        with site.begin() as connection:
+            later = outbox.current().successors(connection, kind, successor)
+        if not later:
+            break
+        successor = later[successor]
+    return None
+
+
+def _is_stored(site: Site, key: str, successor: str) -> bool:
+    try:
+        return site.store._can_open(successor) or (site.has_quarantine and bool(site.quarantine.copies_of(successor)))
+    except Exception:
+        return not _gives_answers(site, key)
+
+
+def _gives_answers(site: Site, key: str) -> bool:
+    """Tells a name that the store refuses from a worker that may only delete, which cannot have a quarantine."""
+    try:
+        site.store._can_open(key)
+    except Exception:
+        if site.has_quarantine:
+            raise
+        return False
+    return True
+
+
+def _may_be_one_file(site: Site, key: str, successor: str) -> bool:
+    """A file system may ignore case, and a storage may tidy names without telling how."""
+    store = site.store
+    if _folded(store._name_of(key)) != _folded(store._name_of(successor)):
+        return False
+    return store._may_be_one_file(key, successor) and store.exists(key)
+
+
+def _folded(name: str) -> str:
+    return unicodedata.normalize("NFC", posixpath.normpath(name.replace("\\", "/"))).lstrip("/").lower()

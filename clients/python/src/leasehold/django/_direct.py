@@ -1,0 +1,176 @@
+"""Notices that other code calls storage.delete() for a registered field's file, and can queue the file instead."""
+
+import contextlib
+import contextvars
+import functools
+import logging
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from django.conf import settings
+from django.db import DatabaseError, connections, router, transaction
+
+from .. import _say as say
+from .._db import outbox
+from .._files import columns
+from .._files.catalog import Place
+from .._frameworks import hooks
+from .._link.kafka import log
+from . import _changes, _files
+from ._names import Names
+from ._uploads import drop, is_in_test_without_kit, off_the_loop
+
+_is_direct = contextvars.ContextVar("leasehold_deletes_directly", default=False)
+announced = contextvars.ContextVar("leasehold_announced", default="")
+"""The name that the worker has just deleted. A receiver of its signal may delete it again, with its thumbnails."""
+_told: set[int] = set()
+"""The levels at which this process has logged such a deletion."""
+
+
+def watch_deletions() -> None:
+    """A library may make a storage of its own, with a base class of the field's."""
+    for field in _files.delays:
+        for storage in _files.members_of(_files.storage_in(field)):
+            try:
+                classes = type(_files.unwrapped(storage)).__mro__
+            except Exception as error:  # a command that needs no file may run without the storage's settings
+                log.warning("direct deletions of %s are not noticed, because its storage fails: %r", field, error)
+                continue
+            for storage_class in classes:
+                _wrap(storage_class)
+
+
+@contextlib.contextmanager
+def directly() -> Iterator[None]:
+    """Meanwhile storage.delete() deletes."""
+    token = _is_direct.set(True)
+    try:
+        yield
+    finally:
+        _is_direct.reset(token)
+
+
+def intercepts() -> bool:
+    return bool(getattr(settings, "LEASEHOLD_FILES_INTERCEPT", False))
+
+
+@functools.cache
+def _wrap(storage_class: type) -> None:
+    """A storage that overwrites may delete the old file to make room."""
+    wrappers: dict[str, Callable[..., Any]] = {
+        "delete": _delete,
+        "save": _call_directly,
+        "get_available_name": _call_directly,
+    }
+    hooks.wrap(storage_class, **{name: wrapper for name, wrapper in wrappers.items() if name in vars(storage_class)})
+
+
+def _call_directly(original: Callable[..., Any], /, *arguments: Any, **options: Any) -> Any:
+    with directly():
+        return original(*arguments, **options)
+
+
+def _delete(original: Callable[..., Any], storage: Any, /, *arguments: Any, **options: Any) -> Any:
+    name = arguments[0] if arguments else options.get("name")
+    if name and name != announced.get() and not _is_direct.get() and _is_put_off(storage, str(name)):
+        return None
+    return _call_directly(original, storage, *arguments, **options)
+
+
+def _is_put_off(storage: Any, name: str) -> bool:
+    fields = [field for field in _files.delays if _uses(field, storage) and _files.has_outbox(_database_of(field))]
+    fields.sort(key=_files.delays.__getitem__, reverse=True)
+    if fields and _files.matcher("LEASEHOLD_FILES_ROUTE")(name):
+        off_the_loop(lambda: _queue(fields[0], name))
+        return True
+    fields = [field for field in fields if not is_in_test_without_kit(_database_of(field))]
+    if not fields or (logging.WARNING in _told and not intercepts()):
+        return False
+    try:
+        owner = off_the_loop(lambda: _owner_of(name, fields))
+    except (AssertionError, RuntimeError) as refusal:  # of Django's and pytest's tests that may not use the database
+        log.info("the database was not asked about %s: %s", name, refusal)
+        return False
+    except Exception as error:
+        if intercepts():
+            log.warning("%s was not deleted, because the database cannot tell whether a row uses it: %r", name, error)
+        return intercepts()
+    if owner and intercepts():
+        off_the_loop(lambda: _queue(owner, name))
+        _tell_once(logging.INFO, say.DELETION_INTERCEPTED(name))
+        return True
+    if owner:
+        _tell_once(logging.WARNING, say.DELETED_DIRECTLY(name))
+    return False
+
+
+def _owner_of(name: str, fields: list[Any]) -> Any:
+    """The field that has the file, or has dropped it. A mere warning is not worth the reading of a whole table."""
+    for field in fields:
+        if name in _files.defaults_of(field) or _is_being_dropped(field, name):
+            return field
+    for alias in sorted(set(map(_database_of, fields))):
+        own = [field for field in fields if _database_of(field) == alias]
+        if connections[alias].needs_rollback:
+            raise DatabaseError("its transaction has failed")
+        with transaction.atomic(using=alias):  # a failed question must not end the caller's transaction
+            for field in {_files.prefix_of(_files.storage_in(field)): field for field in own}.values():
+                if _is_queued(field, name):
+                    return field
+            for field in own:
+                if (intercepts() or _files.is_indexed(field)) and _is_named(field, name):
+                    return field
+    return None
+
+
+def _queue(field: Any, name: str) -> None:
+    """A second row would replace the first, which may know the file's successor."""
+    if not (_is_being_dropped(field, name) or _is_replaced(field, name)):
+        drop(_database_of(field), field, name)
+
+
+def _is_being_dropped(field: Any, name: str) -> bool:
+    dropped = [changes.dropped.get(field, ()) for changes in _changes.under_way.get()]
+    return any(spelled in names for names in dropped for spelled in (name, _canonical(field, name)))
+
+
+def _is_queued(field: Any, name: str) -> bool:
+    alias = _database_of(field)
+    kind = _files.outbox_of(alias).kind
+    return _files.is_ready(alias) and outbox.current().has_row(connections[alias], kind, _key(field, name))
+
+
+def _is_replaced(field: Any, name: str) -> bool:
+    alias = _database_of(field)
+    kind = _files.outbox_of(alias).kind
+    return _files.is_ready(alias) and bool(outbox.current().successors(connections[alias], kind, _key(field, name)))
+
+
+def _is_named(field: Any, name: str) -> bool:
+    db, names = connections[_database_of(field)], {name, _canonical(field, name)}
+    table, column = map(db.ops.quote_name, (field.model._meta.db_table, field.column))
+    return not names.isdisjoint(columns._matches(db, Place(str(field), table, column, None, True), sorted(names)))
+
+
+def _canonical(field: Any, name: str) -> str:
+    return Names(_files.storage_in(field)).canonical(name)
+
+
+def _key(field: Any, name: str) -> str:
+    return _files.key_of(_files.prefix_of(_files.storage_in(field)), _canonical(field, name))
+
+
+def _database_of(field: Any) -> str:
+    return str(router.db_for_write(field.model))
+
+
+def _uses(field: Any, storage: Any) -> bool:
+    return any(_files.is_same(member, storage) for member in _files.members_of(_files.storage_in(field)))
+
+
+def _tell_once(level: int, text: str) -> None:
+    """The stack shows which code has called."""
+    if level not in _told:
+        _told.add(level)
+        if "deletes_at_once" not in getattr(settings, "LEASEHOLD_SILENCED", ()):
+            log.log(level, text, stack_info=level == logging.WARNING)
