@@ -30,8 +30,8 @@ from fence_costs import fence_costs
 from guard import guard
 from line import line
 from mysql_costs import mysql_costs
-from file_costs import files, outage
-from outbox_costs import outbox
+from file_costs import files, files_against_the_last, outage
+from outbox_costs import outbox, outbox_against_the_last
 from ctl import ctl
 from rebuild_costs import rebuild
 from rounds import cpu_s, in_turn, postmaster_of, ratio_of
@@ -236,8 +236,8 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "bulk": bulk_costs.bulk, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "items": items_against_release, "ctl": ctl, "runs": runs, "outbox": outbox, "files": files, "outage": outage} | job_costs.PARTS | transfer_costs.PARTS | example_costs.PARTS
-BY_NAME = ("guard", "bulk", "mysql", "fence", "workers", "items", "ctl", "runs", "outbox", "files", "outage", *job_costs.PARTS, *transfer_costs.PARTS, *example_costs.PARTS)      # run only when asked for
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "bulk": bulk_costs.bulk, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "items": items_against_release, "ctl": ctl, "runs": runs, "outbox": outbox, "files": files, "outage": outage, "files-against": files_against_the_last, "outbox-against": outbox_against_the_last} | job_costs.PARTS | transfer_costs.PARTS | example_costs.PARTS
+BY_NAME = ("guard", "bulk", "mysql", "fence", "workers", "items", "ctl", "runs", "outbox", "files", "outage", "files-against", "outbox-against", *job_costs.PARTS, *transfer_costs.PARTS, *example_costs.PARTS)      # run only when asked for
 
 
 def show(found):

@@ -1,21 +1,25 @@
 """The cost of a registered Django model, of its report, of a store's outage, and of keys that are sent twice."""
 
+import contextlib
+import functools
 import json
 import tempfile
 from pathlib import Path
 
+import release
 from job_costs import PROGRAMS, django, servers, worst
 from outbox_costs import BUNDLED, items_s
 from outboxes import App, forwarding
 from pool import Process, our_words
 from processes import run
+from rounds import in_turn, ratio_of
 
 PER_FOLDER = 1000
 
 
-def application(place, shop, store):
+def application(place, shop, store, tree=release.ROOT):
     """A function that calls a measure of jobs/files.py."""
-    (*python, _), environment = django(shop)
+    (*python, _), environment = django(shop, tree=tree)
 
     def call(*words, **more):
         command = [*python, PROGRAMS / "files.py", *map(str, words)]
@@ -90,3 +94,25 @@ def files(bench):
     for server, ((few_s, few_mb), (many_s, many_mb)) in passes.items():
         reports[server] = many_s / few_s, f"{many_s:.0f} s and {many_mb:.0f} MB against {few_s:.1f} and {few_mb:.0f}"
     yield worst("report_10x_vs_1x", reports)
+
+
+def files_against_the_last(bench):
+    """The released client and this one take turns on one folder, each with a database of its own."""
+    sizes, cases, trees = bench.sizes, {}, {"new": release.ROOT, "old": release.source(bench.sizes.release)}
+    measures = {"report": [], "save": [sizes.pings], "replace": [sizes.pings], "quarantine": [sizes.items // 10]}
+    with servers(bench) as (place, new_shops):
+        for server, create in new_shops.items():
+            with tempfile.TemporaryDirectory(dir=bench.folder) as store, contextlib.ExitStack() as ending:
+                shops, calls = {side: create() for side in trees}, {}
+                for side, shop in shops.items():
+                    place.ctl("kind", "add", kind := f"{side}-{server.lower()}", "--mode", "pool", "--bundle", "100")
+                    call = application(place, shop, store, trees[side])
+                    calls[side] = functools.partial(call, LEASE_FILES_KIND=kind, **place.environment())
+                    ending.enter_context(forwarding(place, shop.url))
+                grow(store, shops.values(), 0, sizes.many // 10)
+                for measure, words in measures.items():
+                    times = {side: [] for side in trees}
+                    for side in (side for number in range(sizes.rounds) for side in in_turn(trees, number)):
+                        times[side].append(calls[side](measure, *words)[0])
+                    cases[f"{measure} on {server}"] = ratio_of(times["new"], times["old"])
+    yield worst("files_vs_released", cases)

@@ -10,6 +10,7 @@ import time
 from mysql import MYSQL, MysqlServer
 from outboxes import App
 from pool import LIBRARIES, LIMIT_S, PROCESSES, Process, our_words, peak_rss_mb, peer_seconds
+from rounds import in_turn, ratio_of
 from waiting import eventually
 
 BUNDLED, SINGLE = "delivery", "cleanup"
@@ -101,3 +102,15 @@ def outbox(bench):
     yield "outbox_mysql_vs_postgres", on_mysql / ours, f"{on_mysql:,.0f}/s against {ours:,.0f}/s"
     times = "; ".join(f"{case}: {ms:.0f}" for case, (_, ms) in cases.items())
     yield "outbox_latency_p50_ms", max(ms for _, ms in cases.values()), times
+
+
+def outbox_against_the_last(bench):
+    """The released programs and these take turns, each time in new databases with an empty outbox."""
+    sides = {"new": bench, "old": bench.released()}
+    rates = {side: [] for side in sides}
+    for side in (side for number in range(bench.sizes.rounds) for side in in_turn(sides, number)):
+        with contextlib.closing(measure(sides[side], bench.postgres.create_database(), False)) as figures:
+            rates[side].append(next(figures)[1])
+    ratio, spread = ratio_of(rates["new"], rates["old"])
+    new, old = map(statistics.median, rates.values())
+    yield "outbox_vs_released", ratio, f"{spread}: {new:,.0f}/s against {old:,.0f}/s"

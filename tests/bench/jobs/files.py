@@ -4,6 +4,7 @@ import json
 import logging
 import os
 import resource
+import shutil
 import statistics
 import sys
 import tempfile
@@ -97,6 +98,37 @@ def outage(count):
         columns = leasehold.Columns(f"{Registered._meta.db_table}.file")
         client.worker(kind, leasehold.Deleter(columns, Store(folder), quarantine=86400), concurrency=4)
         return [seconds("warm", 0), seconds("before", 0), seconds("after", 30)][1:]
+
+
+def replace(count):
+    """The median milliseconds of a save with a new file."""
+    row, times = Registered.objects.create(), []
+    for number in range(count):
+        row.file, began = f"documents/{row.id}-{number}.pdf", time.perf_counter()
+        row.save()
+        times.append(1000 * (time.perf_counter() - began))
+    row.delete()
+    return [statistics.median(times)]
+
+
+def quarantine(count):
+    """The seconds in which the model's own worker moves the files, with its first survey."""
+    kind, folder = os.environ["LEASE_FILES_KIND"], Path(tempfile.mkdtemp(dir=os.environ["STORE"]))
+    django.conf.settings.LEASEHOLD_FILES_QUARANTINE = 86400
+    for number in range(count):
+        (folder / f"{number}.pdf").touch()
+    with leasehold.Client() as client:
+        client.worker(kind, handler := deleter(), concurrency=4)
+        with transaction.atomic():
+            leasehold.Outbox(kind).enqueue_all(
+                connection, (f"default:{folder.name}/{number}.pdf" for number in range(count))
+            )
+        began = time.perf_counter()
+        while handler.counts["quarantined"] < count:
+            time.sleep(0.02)
+        seconds = time.perf_counter() - began
+    shutil.rmtree(folder.parent / ".quarantine")
+    return [seconds]
 
 
 def report():
