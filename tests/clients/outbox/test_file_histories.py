@@ -16,15 +16,13 @@ import pytest
 from applications import python_environment
 from emulators import emulated, programs
 from file_histories import Search
-from file_service import HOSTS, WAITS, spring_host
+from file_service import HOSTS, IS_NO_PURGE, WAITS, spring_host
 from java_client import ROOT
 from outboxes import app_on
 from pages import snippet
 from shops import mysql_shop, postgresql_shop
 from spring_builds import join
 from waiting import eventually
-
-IS_PURGE = "position('leasehold.purge' IN coalesce(payload, '')) > 0"
 
 
 class Site:
@@ -43,7 +41,7 @@ class Site:
 
     def let_pass(self, is_month):
         """The worker runs only meanwhile, so that a seed decides the order."""
-        self.app.make_due(f"{WAITS} AND {'' if is_month else 'NOT '}{IS_PURGE}")
+        self.app.make_due(f"{WAITS} AND {'NOT ' if is_month else ''}{IS_NO_PURGE}")
         self.call("work")
         is_open = f"NOT {WAITS} OR due_at < CURRENT_TIMESTAMP + INTERVAL '2' DAY"
         eventually(lambda: not self.app.keys(is_open), 120, "no item is due", every=0.1)

@@ -20,7 +20,7 @@ from urllib.parse import quote
 import pytest
 
 from audit import Books
-from file_service import ACCOUNTS, QUOTA, WAITS, Archive, Service, django, site_of, spring
+from file_service import ACCOUNTS, IS_NO_PURGE, QUOTA, WAITS, Archive, Service, django, site_of, spring
 from folders import without_token
 from leasectl import Leasectl
 from outboxes import app_on
@@ -197,7 +197,7 @@ class ArchiveStorm(Storm):
                     self.end_delay(chance.choice(keys))
 
     def end_delay(self, key):
-        self.site.end_delay(key, "payload IS NULL" if key.removeprefix(self.site.key_prefix) in self.named else "true")
+        self.site.end_delay(key, IS_NO_PURGE if key.removeprefix(self.site.key_prefix) in self.named else "true")
 
     def mention(self, key):
         """In each table in turn, and then in the code."""

@@ -39,6 +39,7 @@ WITNESS = {
     " INSERT INTO lost SELECT OLD.id FROM DUAL WHERE OLD.live",
 }
 WAITS = "coalesce(serial, 0) = 0"
+IS_NO_PURGE = "position('leasehold.purge' IN coalesce(payload, '')) = 0"
 ACCOUNTS, QUOTA = (1, 2), 1000
 
 
@@ -215,9 +216,9 @@ class Archive(Site):
         """But not of their purges."""
 
         def only_purges_wait():
-            for key in self.app.keys(f"{WAITS} AND payload IS NULL"):
-                self.end_delay(key, "payload IS NULL")
-            return but.issuperset(self.app.keys("payload IS NULL OR serial > 0"))
+            for key in self.app.keys(f"{WAITS} AND {IS_NO_PURGE}"):
+                self.end_delay(key, IS_NO_PURGE)
+            return but.issuperset(self.app.keys(f"{IS_NO_PURGE} OR serial > 0"))
 
         eventually(only_purges_wait, 300, "only purges wait", every=0.2)
 
