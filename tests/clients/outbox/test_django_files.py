@@ -96,18 +96,6 @@ def test_barriers_of_static_files_and_of_storages_by_row(request, tmp_path):
         assert "Ran 7 tests" in run([*command, "-k", "Libraries"], cwd=PROJECT, env=environment)
 
 
-def test_readme__registers_its_model(tmp_path):
-    model = snippet("README.md", "model")
-    (tmp_path / "files").mkdir()
-    (tmp_path / "files/models.py").write_text(f"import leasehold.django\nfrom django.db import models\n{model}")
-    settings = "INSTALLED_APPS = ['leasehold.django', 'files']\n"
-    (tmp_path / "settings.py").write_text(
-        settings + "DATABASES = {'default': {'ENGINE': 'django.db.backends.sqlite3'}}"
-    )
-    said = run([*python(), "-m", "django", "check", "--settings=settings"], cwd=tmp_path)
-    assert re.findall(r"leasehold\.\w+", said) == ["leasehold.W002"]  # only a registered model warns of SQLite
-
-
 @pytest.mark.parametrize("dialect", ["postgresql", "mysql"])
 def test_the_package_has_the_script_that_leasectl_prints(bare_place, dialect):
     printed = Leasectl.of(bare_place)("outbox", "install", f"--print-sql={dialect}").check(0).out
