@@ -51,6 +51,8 @@ struct db_options {
 /* Connects and sets the session up (timeouts, search_path, UTF8). On success *ret_db is the caller's to db_free. */
 bool db_connect(const struct db_options *options, struct db **ret_db, struct error *error);
 void db_free(struct db *db);
+/* Whether two connection strings are the same but for user and password. */
+bool db_differs_only_in_login(const char *conninfo, const char *other);
 
 /* False once the connection is lost, timed out or in doubt. Says nothing about a server that died unnoticed. */
 bool db_is_usable(const struct db *db);

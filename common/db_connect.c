@@ -174,7 +174,7 @@ static bool open_any_host(const struct db_options *options, PGconn **ret_connect
     return false;
 }
 
-static bool differs_only_in_login(const char *conninfo, const char *other) {
+bool db_differs_only_in_login(const char *conninfo, const char *other) {
     PQconninfoOption *ours = PQconninfoParse(conninfo, NULL), *theirs = PQconninfoParse(other, NULL);
     bool is_same = ours != NULL && theirs != NULL;
     for (const PQconninfoOption *one = ours; is_same && one->keyword != NULL; one++)
@@ -186,20 +186,38 @@ static bool differs_only_in_login(const char *conninfo, const char *other) {
     return is_same;
 }
 
+/* After the server has refused the login of `present`. The caller tries the one that the program started with. */
+static bool open_with_earlier_login(const struct db_options *options, const char *present, PGconn **ret_connection, struct error *error) {
+    struct db_options former = *options;
+    bool is_open = false;
+    for (size_t age = 1; !is_open && strcmp(error->code, "db_login") == 0; age++) {
+        char *earlier = secret_file_copy_earlier(present, age);
+        if (earlier == NULL)
+            break;
+        former.conninfo = earlier;
+        if (strcmp(earlier, options->conninfo) != 0 && db_differs_only_in_login(options->conninfo, earlier))
+            is_open = open_any_host(&former, ret_connection, error);
+        secret_file_free(earlier);
+    }
+    return is_open;
+}
+
 /* Only the login follows its file, or a process could have connections to two databases. The file may change before the password does. */
 bool db_open_connection(const struct db_options *options, PGconn **ret_connection, struct error *error) {
     char *changed = NULL;
     struct error unread;
     bool is_read = options->conninfo == NULL || secret_file_reread(options->conninfo, &changed, &unread);
-    bool has_new_login = changed != NULL && differs_only_in_login(options->conninfo, changed);
+    bool has_new_login = changed != NULL && db_differs_only_in_login(options->conninfo, changed);
     bool has_moved = changed != NULL && !has_new_login;
     struct db_options renewed = *options;
     renewed.conninfo = changed;
-    bool is_open = has_new_login && open_any_host(&renewed, ret_connection, error);
+    bool is_open = has_new_login && (open_any_host(&renewed, ret_connection, error) || open_with_earlier_login(options, changed, ret_connection, error));
     secret_file_free(changed);
     if (is_open || (has_new_login && strcmp(error->code, "db_login") != 0))
         return is_open;
     if (open_any_host(options, ret_connection, error))
+        return true;
+    if (options->conninfo != NULL && open_with_earlier_login(options, options->conninfo, ret_connection, error))
         return true;
     if (strcmp(error->code, "db_login") != 0)
         return false;

@@ -2,6 +2,7 @@
 #include "common/process.h"
 
 #include "common/buf.h"
+#include "common/secret_file.h"
 
 #include <malloc.h>
 #include <signal.h>
@@ -28,7 +29,8 @@ static sigset_t stop_signals(void) {
 /* True for a signal from outside, false when the run is over. */
 static bool wait_for_signal(struct stopper *stopper, int *ret_number) {
     const sigset_t signals = stop_signals();
-    sigwait(&signals, ret_number);
+    while ((*ret_number = sigtimedwait(&signals, NULL, &(struct timespec){.tv_sec = 1})) < 0)
+        secret_file_poll();
     return !atomic_load(&stopper->is_over);
 }
 

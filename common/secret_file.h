@@ -5,6 +5,8 @@
 
 #include "common/error.h"
 
+#include <stddef.h>
+
 typedef bool secret_file_read_fn(const char *path, char **ret_secret, struct error *error);
 
 /* `secret` is borrowed until secret_file_forget gets the same pointer. That accepts any pointer. */
@@ -15,6 +17,10 @@ void secret_file_forget(const char *secret);
 bool secret_file_reread(const char *secret, char **ret_changed, struct error *error) MUST_USE;
 /* What the last such reading gave, without reading again; NULL as above, or if there was none. */
 char *secret_file_copy_last(const char *secret);
+/* Notes what each file holds now. A daemon calls it each second, because it may not log in between two rotations. */
+void secret_file_poll(void);
+/* What the file that was last seen to hold `present` held `age` changes earlier, or NULL. */
+char *secret_file_copy_earlier(const char *present, size_t age);
 /* Wipes it first. Accepts NULL. */
 void secret_file_free(char *secret);
 

@@ -8,6 +8,7 @@ from psycopg2.extensions import make_dsn, parse_dsn
 
 from harness import Kafka, Place, eventually
 from leasectl import small_topics
+from rotations import await_reading
 from stage import Stage
 
 JAAS = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_coordinator="first-secret";'
@@ -56,6 +57,17 @@ def test_database_password__may_change_before_or_after_its_file(small_place, tmp
     login.write(password="third-secret")
     assert_decides(login.stage, "the-file-has-followed")
     assert "-secret" not in login.stage.coordinator.log_text()
+
+
+def test_database_password__is_rotated_twice_without_a_login_between(small_place, tmp_path):
+    login = Login(small_place, tmp_path)
+    assert_decides(login.stage, "at-first")
+    login.write(password="second-secret")
+    await_reading(login.file)
+    login.database.query(f"ALTER ROLE \"{login.user}\" PASSWORD 'second-secret'")
+    login.write(password="third-secret")
+    login.end_sessions()
+    assert_decides(login.stage, "the-file-is-ahead-again")
 
 
 def test_database_file__that_cannot_be_followed_is_named(small_place, tmp_path):

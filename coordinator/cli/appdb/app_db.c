@@ -1,6 +1,7 @@
 /* The application's database in either dialect; see app_db.h. */
 #include "coordinator/cli/appdb/app_db.h"
 
+#include "common/secret_file.h"
 #include "coordinator/cli/appdb/app_db_mysql.h"
 
 #include <assert.h>
@@ -67,6 +68,27 @@ bool app_db_open(const char *url, int deadline_ms, struct app_db **ret_db, struc
     return true;
 }
 
+static bool differs_only_in_login(const char *url, const char *other) {
+    if (app_db_dialect_of(url) == APP_POSTGRESQL)
+        return db_differs_only_in_login(url, other);
+    const char *server = strrchr(url, '@'), *other_server = strrchr(other, '@');
+    return server != NULL && other_server != NULL && strcmp(server, other_server) == 0;
+}
+
+/* The file may change before the password does. A database that it no longer names is never tried. */
+static bool open_with_earlier_login(const char *url, int deadline_ms, struct app_db **ret_db, struct error *error) {
+    bool is_open = false;
+    secret_file_poll();
+    for (size_t age = 1; !is_open && strcmp(error->code, "app_db_login") == 0; age++) {
+        char *earlier = secret_file_copy_earlier(url, age);
+        if (earlier == NULL)
+            break;
+        is_open = differs_only_in_login(url, earlier) && app_db_open(earlier, deadline_ms, ret_db, error);
+        secret_file_free(earlier);
+    }
+    return is_open;
+}
+
 bool app_db_open_setting(const struct options *options, const char *key, int deadline_ms, struct app_db **ret_db,
                          struct error *error) {
     char *url = NULL;
@@ -74,7 +96,8 @@ bool app_db_open_setting(const struct options *options, const char *key, int dea
         error->kind = ERROR_RETRY; /* it was readable at the start, so it is being replaced */
         return false;
     }
-    bool is_open = app_db_open(url, deadline_ms, ret_db, error);
+    bool is_open =
+        app_db_open(url, deadline_ms, ret_db, error) || open_with_earlier_login(url, deadline_ms, ret_db, error);
     explicit_bzero(url, strlen(url));
     free(url);
     return is_open;
@@ -140,15 +163,20 @@ static bool query_postgresql(struct db *db, const char *sql, const struct app_re
     return true;
 }
 
+void app_db_append_statement(struct app_db *db, const char *sql, const char *const *parameters, size_t parameter_count,
+                             struct buf *text) {
+    for (const char *at = sql; *at != '\0'; at++) {
+        if (at[0] == '$' && at[1] >= '1' && at[1] <= '9' && (size_t)(at[1] - '1') < parameter_count)
+            append_literal(db, parameters[*++at - '1'], text);
+        else
+            buf_append_byte(text, *at);
+    }
+}
+
 bool app_db_query(struct app_db *db, const char *sql, const char *const *parameters, size_t parameter_count,
                   const struct app_reader *reader, struct error *error) {
     struct buf text = BUF_INIT;
-    for (const char *at = sql; *at != '\0'; at++) {
-        if (at[0] == '$' && at[1] >= '1' && at[1] <= '9' && (size_t)(at[1] - '1') < parameter_count)
-            append_literal(db, parameters[*++at - '1'], &text);
-        else
-            buf_append_byte(&text, *at);
-    }
+    app_db_append_statement(db, sql, parameters, parameter_count, &text);
     size_t rows = 0;
     bool is_ok = db->mysql != NULL ? app_mysql_query(db->mysql, buf_text(&text), reader, error)
                                    : query_postgresql(db->postgresql, buf_text(&text), reader, &rows, error);

@@ -53,6 +53,9 @@ struct db *app_db_get_postgresql(struct app_db *db);
  * is "1" or "0". With no parameters the text is sent as it is. `reader` may be NULL. */
 bool app_db_query(struct app_db *db, const char *sql, const char *const *parameters, size_t parameter_count,
                   const struct app_reader *reader, struct error *error) MUST_USE;
+/* Appends the text that app_db_query would send. */
+void app_db_append_statement(struct app_db *db, const char *sql, const char *const *parameters, size_t parameter_count,
+                             struct buf *text);
 
 /* Runs a user's query in a read-only transaction of its own, in bounded memory. Names are resolved as in the login's
  * other sessions, and so are times, unless `is_in_utc` asks PostgreSQL for UTC and ISO 8601. */
