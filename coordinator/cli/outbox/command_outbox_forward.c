@@ -12,6 +12,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum {
@@ -19,6 +20,7 @@ enum {
     RETRY_MS = 1000,
     ROUNDS_MAX = 10, /* of one kind, before the next has its turn */
     REPORT_US = 5000000,
+    REREAD_US = 2000000,   /* of the set-up file */
     RECHECK_US = 10000000, /* of a kind that cannot be sent; `status` shows a refusal for three times as long */
     /* How old the coordinator's answer may be: before rows are taken; while none can be; and while none are due, so
      * that a clone of the database is not taken for a failover. */
@@ -41,9 +43,10 @@ struct forwarder {
     struct outbox_sender sender;
     struct outbox_purge purge;
     struct kind *kinds;
-    int64_t report_us;
+    int64_t report_us, reread_us;
     bool has_worked, is_unanswered, has_checked_settings;
     bool has_no_outbox; /* by its set-up file */
+    bool is_setup_unreadable;
     _Atomic bool is_stopping;
 };
 
@@ -183,9 +186,45 @@ static void purge(struct forwarder *forwarder) {
                   strcmp(error.code, "42501") == 0 ? "run 'leasectl apply'" : NULL, NULL);
 }
 
+/* The coordinator then hears of each kind before its first row. */
+static bool read_setup(struct forwarder *forwarder, const char *path, struct error *error) {
+    struct setup_file file;
+    bool was_idle = forwarder->has_no_outbox;
+    bool is_ok = setup_file_read(path, &file, error);
+    for (size_t i = 0; is_ok && i < file.count; i++)
+        if (setup_section_is_queue(&file.sections[i]))
+            find_kind(forwarder, file.sections[i].name);
+    if (is_ok) {
+        forwarder->has_no_outbox = forwarder->kinds == NULL;
+        forwarder->purge.keep_effects_ms = setup_file_keep_effects_ms(&file);
+    }
+    if (forwarder->has_no_outbox && !was_idle)
+        cli_note(forwarder->cli, "%s has neither transfers nor files, so there is nothing to forward", path);
+    setup_file_release(&file);
+    return is_ok;
+}
+
+/* A deployment replaces the file, and need not restart the forwarder. A pipe can be read only once. */
+static void follow_setup(struct forwarder *forwarder) {
+    const char *path = setup_file_path(forwarder->cli);
+    struct error error;
+    struct stat file;
+    if (path == NULL || clock_monotonic_us() < forwarder->reread_us)
+        return;
+    forwarder->reread_us = clock_monotonic_us() + REREAD_US;
+    if (stat(path, &file) == 0 && !S_ISREG(file.st_mode))
+        return;
+    bool is_read = read_setup(forwarder, path, &error);
+    if (!is_read && !forwarder->is_setup_unreadable)
+        log_error(&forwarder->log, LOG_WARNING, "the earlier set-up file stays in use", &error, NULL);
+    forwarder->is_setup_unreadable = !is_read;
+}
+
 static bool step(struct forwarder *forwarder, struct error *error) {
     size_t taken = 0;
+    follow_setup(forwarder);
     if (forwarder->has_no_outbox) {
+        forwarder->has_worked = true; /* The file may gain a queue before `apply` has installed the outbox. */
         cli_pause_ms(IDLE_MS);
         return true;
     }
@@ -252,23 +291,6 @@ static int forward(void *object) {
 
 static void stop(void *object) {
     atomic_store(&((struct forwarder *)object)->is_stopping, true);
-}
-
-/* The coordinator then hears of each kind before its first row. */
-static bool read_setup(struct forwarder *forwarder, const char *path, struct error *error) {
-    struct setup_file file;
-    bool is_ok = setup_file_read(path, &file, error);
-    for (size_t i = 0; is_ok && i < file.count; i++)
-        if (setup_section_is_queue(&file.sections[i]))
-            find_kind(forwarder, file.sections[i].name);
-    if (is_ok) {
-        forwarder->has_no_outbox = !setup_file_has_outbox(&file);
-        forwarder->purge.keep_effects_ms = setup_file_keep_effects_ms(&file);
-    }
-    if (forwarder->has_no_outbox)
-        cli_note(forwarder->cli, "%s has neither transfers nor files, so there is nothing to forward", path);
-    setup_file_release(&file);
-    return is_ok;
 }
 
 static enum cli_exit run(struct cli *cli) {

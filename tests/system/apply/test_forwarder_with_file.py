@@ -4,6 +4,7 @@
 import uuid
 
 from leasectl import NO, YES
+from rotations import await_reading
 from waiting import eventually
 
 
@@ -36,3 +37,51 @@ def test_forwarder__purges_only_effects_below_the_floor_and_past_their_time(plac
     place.database.query("UPDATE lease.retention SET fence_floor = 1000")
     shop.user.forwarder(place, app_setup=shop.file)
     eventually(lambda: sorted(shop.admin.query(f"SELECT fence FROM {table} WHERE fence > 0")) == [(6,), (2000,)], 60)
+
+
+def await_forwarding(place, shop, key):
+    shop.admin.session().enqueue(shop.transfers, key).commit()
+    arrived = "SELECT 1 FROM lease.leases WHERE kind = %s AND lease = %s"
+    eventually(lambda: place.database.query(arrived, [shop.transfers, key]), 60, f"{key} is forwarded")
+
+
+def test_running_forwarder__serves_the_first_queue_of_its_file(place, shop):
+    whole = shop.file.read_text()
+    shop.write("[application]\nname = {name}\n[jobs]\n")
+    forwarder = shop.user.forwarder(place, app_setup=shop.file)
+    eventually(lambda: forwarder.get("/readyz")[0] == 200, 60)
+    shop.write("[applic")
+    eventually(lambda: "stays in use" in forwarder.log_tail(100), 60)
+    shop.write(whole)
+    eventually(lambda: forwarder.get("/readyz")[0] == 503, 60, "it misses the outbox")
+    shop.set_up(place)
+    await_forwarding(place, shop, "first")
+
+
+def test_forwarder__works_while_its_file_is_ahead_of_the_password(place, shop):
+    def write(password):
+        secret.write_text(shop.user.url.replace(shop.password, password))
+
+    def end_sessions():
+        if not shop.is_mysql:
+            shop.admin.query(
+                "SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE usename = %s", shop.login
+            )
+            return
+        for (session,) in shop.admin.query("SELECT id FROM information_schema.processlist WHERE user = %s", shop.login):
+            shop.admin.query(f"KILL {session}")
+
+    shop.set_up(place)
+    (secret := shop.folder / "app_database").touch(0o600)
+    write(shop.password)
+    shop.user.forwarder(place, app_setup=shop.file, app_database=None, app_database_file=secret)
+    await_forwarding(place, shop, "at-first")
+    write("second")
+    end_sessions()
+    await_forwarding(place, shop, "in-the-first-rotation")
+    write("third")
+    await_reading(secret)
+    shop.admin.query(f"ALTER USER {shop.login} {'IDENTIFIED BY' if shop.is_mysql else 'PASSWORD'} 'third'")
+    write("fourth")
+    end_sessions()
+    await_forwarding(place, shop, "with-a-password-that-it-has-never-used")
