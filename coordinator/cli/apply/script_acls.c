@@ -1,7 +1,8 @@
 /* The Kafka ACLs that `leasectl apply` prints; see scripts.h. docs/operating/security.md explains them. */
 #include "coordinator/cli/apply/scripts.h"
 
-#include <ctype.h>
+#include "coordinator/cli/setup/acl_script.h"
+
 #include <string.h>
 
 /* The topics of the file's kinds that a rule is for. */
@@ -26,36 +27,6 @@ static const struct rule {
     {"operator", {"Describe"}, 0, {NULL}, "lease-coordinator"},
 };
 
-static void append_quoted(const char *text, struct buf *script) {
-    buf_append_byte(script, '\'');
-    for (; *text != '\0'; text++)
-        buf_append(script, *text == '\'' ? "'\\''" : text, *text == '\'' ? strlen("'\\''") : 1);
-    buf_append_byte(script, '\'');
-}
-
-static void append_variable(const char *party, struct buf *script) {
-    for (; *party != '\0'; party++)
-        buf_append_byte(script, (char)toupper((unsigned char)*party));
-}
-
-/* One that the file does not name comes from the environment. */
-static void append_principal(const struct plan *plan, const char *party, struct buf *script) {
-    const char *principal = setup_section_get(setup_file_find(&plan->file, SETUP_KAFKA), party);
-    append_variable(party, script);
-    buf_append_byte(script, '=');
-    if (principal != NULL) {
-        buf_append_text(script, strchr(principal, ':') == NULL ? "User:" : "");
-        append_quoted(principal, script);
-    } else if (strcmp(party, "forwarder") == 0) {
-        buf_append_text(script, "${FORWARDER:-$APPLICATION}");
-    } else {
-        buf_append_text(script, "${");
-        append_variable(party, script);
-        buf_appendf(script, ":?set it to the principal of the %s, such as User:name}", party);
-    }
-    buf_append_byte(script, '\n');
-}
-
 static void append_resources(const struct plan *plan, const struct rule *rule, struct buf *line) {
     const struct setup_file *file = &plan->file;
     const char *prefix = cli_topic_prefix(plan->cli);
@@ -74,26 +45,15 @@ static void append_resources(const struct plan *plan, const struct rule *rule, s
 void script_append_acls(const struct plan *plan, struct buf *script) {
     static const char *const parties[] = {"application", "forwarder", "coordinator", "operator"};
     struct buf resources = BUF_INIT;
-    buf_appendf(script,
-                "#!/bin/sh\n"
-                "# The Kafka ACLs of %s, besides those that the coordinators have for Leasehold's own topics. It can "
-                "be repeated:\n"
-                "#   sh FILE --bootstrap-server HOST:PORT --command-config admin.properties\n"
-                "set -eu\nKAFKA_ACLS=${KAFKA_ACLS:-kafka-acls.sh}\n",
-                setup_file_get(&plan->file, "name"));
+    acl_script_append_head(setup_file_get(&plan->file, "name"), script);
+    buf_append_text(script, "# 'leasectl topics --print-acls' prints those of Leasehold itself.\n");
     for (size_t i = 0; i < sizeof parties / sizeof *parties; i++)
-        append_principal(plan, parties[i], script);
+        acl_script_append_principal(setup_file_find(&plan->file, SETUP_KAFKA), parties[i], script);
     for (const struct rule *rule = rules; rule < rules + (sizeof rules / sizeof *rules); rule++) {
         buf_reset(&resources);
         append_resources(plan, rule, &resources);
-        if (resources.size == 0 || (strcmp(rule->party, "forwarder") == 0 && !setup_file_has_outbox(&plan->file)))
-            continue;
-        buf_append_text(script, "\"$KAFKA_ACLS\" \"$@\" --add --allow-principal \"$");
-        append_variable(rule->party, script);
-        buf_append_byte(script, '"');
-        for (const char *const *operation = rule->operations; *operation != NULL; operation++)
-            buf_appendf(script, " --operation %s", *operation);
-        buf_appendf(script, " \\\n %s\n", buf_text(&resources));
+        if (resources.size > 0 && (strcmp(rule->party, "forwarder") != 0 || setup_file_has_outbox(&plan->file)))
+            acl_script_append_grant(rule->party, rule->operations, &resources, script);
     }
     buf_release(&resources);
 }

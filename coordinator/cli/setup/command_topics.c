@@ -5,6 +5,7 @@
 #include "common/lease.h"
 #include "common/topics.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/setup/acl_script.h"
 #include "coordinator/cli/setup/kind_topic.h"
 #include "coordinator/cli/setup/topic_list.h"
 #include "coordinator/startup/state_topic.h"
@@ -18,6 +19,7 @@ enum { REQUEST_MS = 5000, CREATE_MS = 30000, CREATE_EACH_MS = 1000, SERVED_RETRY
 static const struct argument_option options[] = {
     {"apply", 0, NULL, "the same as 'topics apply'"},
     {"kind", 0, "KIND", "include the topic of this kind, also without a database"},
+    {"print-acls", 0, "[GROUP]", "only print a script that grants the coordinators' Kafka ACLs; GROUP is their setting `group`"},
     {"replicas", 0, "N", "replication factor of new topics (default: that of lease.results if above 1, else the broker's)"},
     {"wait", 'w', "SECONDS", "how long to wait for the broker"},
     {0},
@@ -302,9 +304,20 @@ static void warn_of_loss(struct topics *topics) {
                               "Results that consumers had not read are lost with lease.results: docs/operating/new-kafka.md says how to get them");
 }
 
+static enum cli_exit print_acls(const struct topics *topics) {
+    const char *group = arguments_text(&topics->cli->arguments, "print-acls");
+    struct buf script = BUF_INIT;
+    acl_script_append_own(&topics->list, group != NULL ? group : "lease-coordinator", &script);
+    fputs(buf_text(&script), topics->cli->out);
+    buf_release(&script);
+    return CLI_YES;
+}
+
 static enum cli_exit run_with(struct topics *topics) {
     struct error error;
     list_kinds_of_database(topics);
+    if (arguments_has(&topics->cli->arguments, "print-acls"))
+        return print_acls(topics);
     if (!plan_or_apply(topics, &error))
         return cli_fail_with(topics->cli, &error);
     show(topics);

@@ -25,7 +25,6 @@ from kafka import JVM_QUICK, jars
 from leasectl import PERMISSION, YES, Leasectl
 from outboxes import SERVERS
 from pages import ROOT, snippet
-from place import INPUTS, OUTPUTS
 from processes import Child, free_port, run
 from waiting import eventually
 
@@ -54,7 +53,7 @@ call_command("pay_royalties")
 
 @pytest.fixture(scope="module")
 def broker():
-    users = " ".join(f'user_{name}="secret"' for name in PRINCIPALS.values())
+    users = " ".join(f'user_{name}="secret"' for name in [*PRINCIPALS.values(), "installer"])
     module = "org.apache.kafka.common.security.plain.PlainLoginModule"
     properties = {
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -93,16 +92,14 @@ def kafka_acls(folder):
 
 @pytest.fixture
 def place(postgres, broker, build, folder, kafka_acls):
-    """A running Leasehold, with the coordinator's ACLs of security.md."""
-
-    def topics(names):
-        return [word for name in names for word in ("--topic", place.prefix + name)]
-
+    """A running Leasehold, with the ACLs that it prints for itself."""
     with contextlib.closing(Place(postgres, broker, build, folder)) as place:
-        place.prepare()
-        grant = [kafka_acls, "--bootstrap-server", broker.brokers, "--add", "--allow-principal", "User:coordinator"]
-        run([*grant, "--operation", "Read", *topics(INPUTS + OUTPUTS), "--group", f"{place.prefix}lease-coordinator"])
-        run([*grant, "--operation", "Write", *topics(OUTPUTS)])
+        place.ctl("migrate")
+        (script := folder / "leasehold-kafka.sh").write_text(place.ctl("topics", "--print-acls"))
+        principals = {"COORDINATOR": "User:coordinator", "OPERATOR": "User:installer"}
+        run(["sh", script, "--bootstrap-server", broker.brokers], env=principals | {"KAFKA_ACLS": str(kafka_acls)})
+        installer = as_principal(broker, "operator") | {"kafka_sasl_username": "installer"}
+        place.ctl("topics", "apply", "--wait", "120", **installer)
         place.coordinator(**as_principal(broker, "coordinator")).start()
         yield place
 
