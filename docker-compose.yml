@@ -311,12 +311,12 @@ services:
       init: {condition: service_completed_successfully}
       kafka: {condition: service_healthy}
 
-  # Runs at each `up` and ends. Status 1 means that an operator has changed something, which must not keep the forwarder
-  # from starting. Other commands get the same file and logins: docker compose run --rm apply leasectl apply --plan
+  # Runs at each `up`, and fails it unless the system is then what the file says. A database that awaits `leasectl adopt` gets its
+  # forwarder all the same. Other commands get the same file and logins: docker compose run --rm apply leasectl apply --plan
   apply:
     <<: [*leasehold, *reaches-host]
     profiles: [app]
-    command: [sh, -c, "leasectl apply; status=$$?; [ $$status = 1 ] || exit $$status"]
+    command: [leasectl, apply, --allow-unadopted]
     environment:
       <<: *worker-environment
       LEASE_DATABASE_FILE: /run/secrets/admin_database
@@ -520,6 +520,8 @@ services:
       GF_SECURITY_ADMIN_PASSWORD__FILE: /run/secrets/grafana_password
       GF_ANALYTICS_REPORTING_ENABLED: "false"
       GF_ANALYTICS_CHECK_FOR_UPDATES: "false"
+      # An update would unload the bundled Prometheus plug-in, and then fail on the read-only file system.
+      GF_PLUGINS_PREINSTALL_AUTO_UPDATE: "false"
     depends_on:
       secrets: {condition: service_completed_successfully}
     volumes:

@@ -137,7 +137,7 @@ struct command_outbox {
 
 /* The calendar of a job, in a report. Its texts are NULL if absent. */
 struct command_calendar {
-    const char *every, *first, *next, *zone, *after;
+    const char *every, *first, *next, *zone, *after, *place;
     int64_t late_ms, highest_fence, approve_ms;
 };
 

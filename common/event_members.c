@@ -192,11 +192,11 @@ static bool read_dismissal(struct reading *reading, const struct member *member,
 }
 
 static enum event_reason check_report_code(struct slice text) {
-    return check_choice(text, (const char *const[]){"waiting", "foreign", "blocked", "changed", "unprotected", "unprepared", "lost", "deleter", NULL});
+    return check_choice(text, (const char *const[]){"waiting", "foreign", "blocked", "changed", "unprotected", "unprepared", "lost", "new", "deleter", NULL});
 }
 
 static bool read_report_code(struct reading *reading, const struct member *member, const json_t *value) {
-    return read_checked(reading, member, value, check_report_code, "waiting, foreign, blocked, changed, unprotected, unprepared, lost or deleter");
+    return read_checked(reading, member, value, check_report_code, "waiting, foreign, blocked, changed, unprotected, unprepared, lost, new or deleter");
 }
 
 static enum event_reason check_every(struct slice text) {
@@ -502,6 +502,7 @@ static const struct member report_members[] = {
     {"late_ms", read_integer, false, AT(calendar.late_ms), 0, LEASE_EXPECT_MS_MAX},
     {"after", read_job, false, AT(calendar.after), 0, 0},
     {"highest_fence", read_integer, false, AT(calendar.highest_fence), 0, LEASE_FENCE_MAX},
+    {"place", read_failure, false, AT(calendar.place), 0, 0},
     {"approve_ms", read_integer, false, AT(calendar.approve_ms), 0, LEASE_EXPECT_MS_MAX},
 };
 static const struct member announce_members[] = {
@@ -572,7 +573,8 @@ static bool finish_report(struct reading *reading) {
     struct command *command = reading->decoder->command;
     const struct command_calendar *calendar = &command->calendar;
     const char *missing = calendar->first == NULL ? "first" : calendar->next == NULL ? "next" : calendar->zone == NULL ? "zone" : NULL;
-    if (calendar->every == NULL && calendar->after == NULL && calendar->highest_fence == COMMAND_ABSENT && calendar->approve_ms == COMMAND_ABSENT)
+    if (calendar->every == NULL && calendar->after == NULL && calendar->place == NULL &&
+        calendar->highest_fence == COMMAND_ABSENT && calendar->approve_ms == COMMAND_ABSENT)
         return true;
     if (calendar->every != NULL && missing != NULL)
         return EVENT_REFUSE(reading->decoder, EVENT_MISSING, missing, "a calendar needs every, first, next and zone");
@@ -583,6 +585,7 @@ static bool finish_report(struct reading *reading) {
     json_text_put_string(&json, "next", calendar->next);
     json_text_put_string(&json, "zone", calendar->zone);
     json_text_put_string(&json, "after", calendar->after);
+    json_text_put_string(&json, "place", calendar->place);
     put_number(&json, "delay_ms", command->delay_ms);
     put_number(&json, "late_ms", calendar->late_ms);
     put_number(&json, "highest_fence", calendar->highest_fence);

@@ -20,6 +20,26 @@ CREATE TABLE lease.adopted_outbox (
   CONSTRAINT adopted_outbox_pkey PRIMARY KEY (place)
 );
 
+-- Each adopted database, with the highest fence that it remembered. This installation has skipped the fences between issued and floor.
+CREATE TABLE lease.adoption (
+  floor bigint NOT NULL,
+  issued bigint NOT NULL,
+  remembered bigint NOT NULL,
+  database text COLLATE "C",
+  CONSTRAINT adoption_pkey PRIMARY KEY (floor)
+);
+
+-- What the last leasectl apply has left undone, and the jobs that were refused the name of another database's job.
+CREATE TABLE lease.application_fault (
+  problem text NOT NULL,
+  subject text COLLATE "C" NOT NULL,
+  database text COLLATE "C" NOT NULL,
+  cause text NOT NULL,
+  since timestamp with time zone NOT NULL,
+  CONSTRAINT application_fault_pkey PRIMARY KEY (subject, problem, database),
+  CONSTRAINT application_fault_problem_check CHECK (problem = ANY (ARRAY['setup_differs'::text, 'not_adopted'::text, 'name_taken'::text]))
+);
+
 CREATE TABLE lease.attempt (
   topic text COLLATE "C" NOT NULL,
   partition integer NOT NULL,
@@ -450,6 +470,7 @@ CREATE TABLE lease.kind (
   budget_ms bigint NOT NULL DEFAULT 3600000,
   brake_after integer,   -- pool: failures in a row after which only probes are granted. 0: never. NULL: 10 with bundles, else 0.
   outbox_of text,   -- the application whose forwarder must feed it
+  generation_floor integer,   -- after an adoption, the lowest generation of a run that is started again
   CONSTRAINT backoff_within_maximum CHECK (backoff_base_ms <= backoff_max_ms AND backoff_max_ms <= 86400000),
   CONSTRAINT brakes_admit_work CHECK (rate > 0 AND budget > 0 AND brake_after >= 0),
   CONSTRAINT budget_has_interval CHECK (budget_ms >= 1000 AND budget_ms <= '2592000000'::bigint),
@@ -469,6 +490,17 @@ CREATE TABLE lease.kind (
   CONSTRAINT only_runs_are_by_operators CHECK (mode = 'run'::text OR NOT by_operators),
   CONSTRAINT only_runs_finish_after_a_step CHECK (finish_after IS NULL OR mode = 'run'::text),
   CONSTRAINT ttl_within_maximum CHECK (ttl_ms <= ttl_max_ms AND ttl_max_ms <= 86400000)
+);
+
+-- The columns of lease.kind that a set-up file has declared, and the values that those have replaced.
+CREATE TABLE lease.kind_setup (
+  kind text COLLATE "C" NOT NULL,
+  application text COLLATE "C" NOT NULL,
+  database text COLLATE "C" NOT NULL,
+  declared jsonb NOT NULL,
+  replaced jsonb NOT NULL,
+  CONSTRAINT kind_setup_kind_fkey FOREIGN KEY (kind) REFERENCES lease.kind(kind) ON UPDATE CASCADE ON DELETE CASCADE,
+  CONSTRAINT kind_setup_pkey PRIMARY KEY (kind, application)
 );
 
 -- Input and output partitions without a leader at the last heartbeat.
@@ -712,6 +744,7 @@ CREATE TABLE lease.period_history (
   result jsonb,
   is_retired boolean NOT NULL DEFAULT false,
   doubts_dismissed_by text,   -- the operator who has dismissed the doubts of its present result
+  place text,   -- the database of its last attempt
   CONSTRAINT period_history_pkey PRIMARY KEY (lease, kind)
 );
 CREATE INDEX period_doubted ON lease.period_history USING btree (changed_at) WHERE result ?& '{seal,doubts}'::text[] AND doubts_dismissed_by IS NULL;
@@ -843,6 +876,14 @@ CREATE TABLE lease.setting (
   CONSTRAINT setting_dedup_slot_check CHECK (dedup_slot >= 0 AND dedup_slot <= 2),
   CONSTRAINT setting_pkey PRIMARY KEY (singleton),
   CONSTRAINT setting_singleton_check CHECK (singleton)
+);
+
+-- The logins and tables that a set-up file has named, so that leasectl apply notices when one is removed.
+CREATE TABLE lease.setup (
+  application text COLLATE "C" NOT NULL,
+  database text COLLATE "C" NOT NULL,
+  entries jsonb NOT NULL,
+  CONSTRAINT setup_pkey PRIMARY KEY (application, database)
 );
 
 -- One row for each row of a guarded table. Starts update it, and edits lock it.

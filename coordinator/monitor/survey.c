@@ -76,7 +76,7 @@ static const struct metric_row rows[ROWS] = {
     [RUN_PROGRESS] = {.name = "lease_run_progress_info", .type = METRIC_GAUGE, .labels = {"run", "progress"},
                       .help = "1, with what the holder of such a run last said of its progress"},
     [APPLICATION_PROBLEM] = {.name = "lease_application_problem", .type = METRIC_GAUGE, .labels = {"subject", "problem"},
-                             .help = "1 for a kind or job with the problem no_forwarder, not_adopted, outbox_held, outbox_refused or outbox_backlog"},
+                             .help = "1 for a kind, job or application with the problem no_forwarder, not_adopted, setup_differs, name_taken, outbox_held, outbox_refused or outbox_backlog"},
     [ITEMS_UNCLAIMED_AGE] = {.name = "lease_items_unclaimed_seconds", .type = METRIC_GAUGE, .labels = {"kind"}, .per_unit = MS,
                              .help = "How long items have been ready while no worker claims or holds any of their kind"},
     [ITEMS_DIED] = {.name = "lease_items_died", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "Items that used up their attempts within the last hour and are not dismissed"},

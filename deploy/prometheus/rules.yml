@@ -290,6 +290,22 @@ groups:
           summary: Another installation has served the database of {{ $labels.subject }}
           description: An application's database has fences or transfers of another Leasehold installation, so its jobs and transfers have stopped.
           runbook: If that installation is gone, run "leasectl adopt". "leasectl stuck" has the command.
+      - alert: LeaseholdSetupDiffers
+        expr: (max by (subject) (lease_application_problem{problem="setup_differs"}) or vector(0)) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The application {{ $labels.subject }} is not set up as its file says
+          description: A deployment has left steps of its set-up file open, so a guard or a limit may not be in force.
+          runbook: Do what "leasectl stuck" says about each step, and run "leasectl apply" again.
+      - alert: LeaseholdJobNameTaken
+        expr: (max by (subject) (lease_application_problem{problem="name_taken"}) or vector(0)) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Two databases have a job named {{ $labels.subject }}
+          description: A new job pays nobody, because its name belongs to a job in another database.
+          runbook: Rename the new job. "leasectl stuck" names both databases.
       - alert: LeaseholdForwarderStopped
         # A forwarder that is gone exports nothing, so its job counts as 0 for a week. The coordinators notice it too.
         expr: >-

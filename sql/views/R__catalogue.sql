@@ -58,6 +58,8 @@ CREATE OR REPLACE VIEW lease.finding_types (code, choices, forbids) AS VALUES
   ('state_incomplete', NULL::text[], NULL::text[]),
   ('open_result', NULL::text[], NULL::text[]),
   ('not_adopted', NULL::text[], NULL::text[]),
+  ('setup_differs', NULL::text[], NULL::text[]),
+  ('name_taken', NULL::text[], NULL::text[]),
   ('no_forwarder', NULL::text[], NULL::text[]),
   ('outbox_backlog', NULL::text[], NULL::text[]),
   ('outbox_refused', NULL::text[], NULL::text[]),

@@ -41,7 +41,7 @@ COMMENT ON VIEW lease.installation IS 'When this installation was made, its high
 CREATE OR REPLACE VIEW lease.outbox_problems AS
   WITH live AS (SELECT * FROM lease.outbox_sources WHERE seen_at > statement_timestamp() - interval '1 minute')
   SELECT 'no_forwarder' AS problem, k.kind AS subject, s.seen_at AS since,
-         format('no forwarder%s has been heard %s, so no row of its outbox is sent: start one, or check its log. A forwarder reads its set-up file only when it starts',
+         format('no forwarder%s has been heard %s, so no row of its outbox is sent: start one, or check its log',
                 ' of ' || k.outbox_of, CASE WHEN s.seen_at IS NULL THEN 'yet' ELSE 'for a minute' END) COLLATE "default" AS cause
     FROM lease.kind k,
          LATERAL (SELECT max(x.seen_at) AS seen_at FROM lease.outbox_source x WHERE x.kind = k.kind AND x.is_allowed) s
@@ -72,8 +72,13 @@ CREATE OR REPLACE VIEW lease.outbox_problems AS
          LATERAL (VALUES ('outbox_refused', s.refused > 0, format('the coordinator has refused %s rows of the outbox of %s', s.refused, s.name)),
                          ('outbox_backlog', s.late_ms > 300000 AND NOT (SELECT k.is_paused FROM lease.kind k WHERE k.kind = s.kind),
                           format('a row of the outbox of %s has been due for %s min', s.name, s.late_ms / 60000))) p (problem, holds, cause)
-   WHERE p.holds AND s.is_allowed AND s.problem IS NULL AND s.seen_at > statement_timestamp() - interval '1 minute';
-COMMENT ON VIEW lease.outbox_problems IS 'What keeps applications'' outboxes and jobs from working, as their forwarders and jobs have said.';
+   WHERE p.holds AND s.is_allowed AND s.problem IS NULL AND s.seen_at > statement_timestamp() - interval '1 minute'
+  UNION ALL
+  SELECT f.problem, f.subject, f.since, f.cause FROM lease.application_fault f
+   WHERE f.problem <> 'name_taken' OR NOT EXISTS (   -- An operator may have started a period over in that database.
+           SELECT FROM lease.period_history h
+            WHERE h.job = split_part(f.subject, '/', 2) AND h.kind = split_part(f.subject, '/', 1) AND h.place = f.database AND NOT h.is_retired);
+COMMENT ON VIEW lease.outbox_problems IS 'What keeps applications'' outboxes and jobs from working, as their forwarders, jobs and deployments have said.';
 
 CREATE OR REPLACE VIEW lease.deleters AS
   SELECT d.kind, lease.finding_in(d.cause) AS code, lease.without_finding(d.cause) AS cause, d.started_at FROM lease.deleter d;

@@ -115,7 +115,7 @@ CREATE OR REPLACE VIEW lease.release_problems AS
            WHEN (SELECT b.is_braked FROM lease.brakes b WHERE b.kind = r.sends) THEN 'braked'
            WHEN (SELECT x.is_paused FROM lease.kind x WHERE x.kind = r.sends) THEN 'paused'
            WHEN EXISTS (SELECT FROM lease.stalls s WHERE s.problem = 'no_worker' AND s.subject = r.sends) THEN 'no_worker'
-           ELSE coalesce((SELECT min(o.problem) FROM lease.outbox_problems o WHERE o.subject = r.sends),
+           ELSE coalesce((SELECT min(o.problem) FROM lease.outbox_problems o WHERE o.subject = r.sends AND o.problem <> 'setup_differs'),
                          CASE WHEN r.ended_at < statement_timestamp() - interval '6 hours' THEN 'unsent' END) END) k (problem)
    WHERE l.what <> 'held' AND coalesce(d.code, k.problem) IS NOT NULL;
 COMMENT ON VIEW lease.release_problems IS 'The released periods whose transfers do not get through, each with one cause.';

@@ -38,7 +38,7 @@ def test_app__is_applied_at_each_up_and_forwarded(request, small_place, tmp_path
     (repository / "sql").mkdir(parents=True)
     (repository / "sql/rates.sql").write_text("SELECT id, rate FROM contract")
     (repository / "private.txt").touch()
-    place.coordinator().start()
+    coordinator = place.coordinator().start()
     inside = {"LEASE_BROKERS": place.kafka.brokers, "LEASE_TOPIC_PREFIX": place.prefix}
     inside["PATH"] = f"{os.path.dirname(place.program('leasectl'))}:{os.environ['PATH']}"
     with application_on(server, request, tmp_path) as shop:
@@ -63,8 +63,12 @@ def test_app__is_applied_at_each_up_and_forwarded(request, small_place, tmp_path
             (repository / "leasehold.ini").read_text().replace("rate = 25/s", "keep = 9d")
         )
         project.share_secrets()
-        assert run_service(project, "apply", inside, "leasectl", "apply").returncode == NO
-        assert run_service(project, "apply", inside).returncode == YES, "the forwarder starts all the same"
+        assert run_service(project, "apply", inside).returncode == NO
+        alert = f'lease_application_problem{{subject="{shop.name}",problem="setup_differs"}} 1'
+        eventually(lambda: alert in coordinator.get("/metrics")[1], 60)
+        place.ctl("kind", "set", shop.transfers, "--keep", "9d")
+        place.ctl("pause", shop.transfers, "--actor", "ann", "--reason", "an incident")
+        assert run_service(project, "apply", inside).returncode == YES, "the forwarder starts despite the pause"
 
         environment = project.environment("app-forwarder") | inside | {"LEASE_FORWARDER_HTTP": "127.0.0.1:0"}
         forwarder = Child(

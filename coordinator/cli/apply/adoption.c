@@ -3,6 +3,7 @@
 
 #include "common/log.h"
 #include "coordinator/cli/appdb/app_fences.h"
+#include "coordinator/cli/apply/setup_query.h"
 #include "coordinator/cli/outbox/outbox_db.h"
 #include "coordinator/report/embedded.h"
 
@@ -11,7 +12,7 @@
 
 static bool compare(struct db *coordinator, const struct outbox_source *source, bool has_transfers,
                     struct adoption *adoption, struct error *error) {
-    enum { LAST_FENCE, IS_FOREIGN, IS_FORWARDED };
+    enum { IS_FOREIGN, IS_FORWARDED };
     struct db_params params;
     struct db_result *row = NULL;
     db_params_init(&params);
@@ -20,7 +21,6 @@ static bool compare(struct db *coordinator, const struct outbox_source *source, 
     db_param_text(&params, LOG_N(source->mark));
     bool is_ok = db_query_text(coordinator, embedded_query("apply/installation"), &params, &row, error);
     if (is_ok) {
-        adoption->issued = strtoll(db_text(row, 0, LAST_FENCE, NULL), NULL, 10);
         adoption->has_foreign_transfers |= has_transfers && *db_text(row, 0, IS_FOREIGN, NULL) == '1';
         adoption->has_foreign_forwarder |= *db_text(row, 0, IS_FORWARDED, NULL) == '1';
     }
@@ -52,13 +52,23 @@ static bool look_at_outbox(struct db *coordinator, struct app_db *db, struct ado
     return is_ok || strcmp(error->code, "42501") == 0;
 }
 
+static bool read_issued(struct db *coordinator, struct adoption *adoption, struct error *error) {
+    struct db_result *row = NULL;
+    const char *const parameters[] = {adoption->database.text, LOG_N(adoption->remembered), NULL};
+    bool is_ok = setup_query(coordinator, embedded_query("apply/issued"), parameters, &row, error);
+    if (is_ok)
+        adoption->issued = strtoll(db_text(row, 0, 0, NULL), NULL, 10);
+    db_result_free(row);
+    return is_ok;
+}
+
 /* The installation's fence is read last, so it includes every fence of its own that the database has. */
 bool adoption_look(struct db *coordinator, struct app_db *db, bool reads_transfers, struct adoption *ret_adoption,
                    struct error *error) {
     *ret_adoption = (struct adoption){0};
     return app_fences_find_highest(db, reads_transfers, &ret_adoption->remembered, error) &&
            look_at_outbox(coordinator, db, ret_adoption, error) &&
-           compare(coordinator, &(struct outbox_source){0}, false, ret_adoption, error);
+           app_identity_read(db, &ret_adoption->database, error) && read_issued(coordinator, ret_adoption, error);
 }
 
 bool adoption_is_needed(const struct adoption *adoption) {
@@ -67,10 +77,8 @@ bool adoption_is_needed(const struct adoption *adoption) {
 
 void adoption_append_cause(const struct adoption *adoption, struct buf *cause) {
     if (adoption->remembered > adoption->issued)
-        buf_appendf(cause,
-                    "the application's database remembers fence %lld, and this installation has issued only %lld, so "
-                    "jobs, guards and gates reject its leases as stale",
-                    (long long)adoption->remembered, (long long)adoption->issued);
+        buf_appendf(cause, "the application's database remembers fence %lld, which this installation has not issued",
+                    (long long)adoption->remembered);
     else
         buf_append_text(cause, "the outbox has transfers that this installation does not know, so it is held");
     buf_append_text(cause, ". Another installation has served that database, as before Leasehold was installed anew");

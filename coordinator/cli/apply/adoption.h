@@ -2,13 +2,15 @@
 #ifndef LEASE_CLI_ADOPTION_H
 #define LEASE_CLI_ADOPTION_H
 
+#include "coordinator/cli/appdb/app_identity.h"
 #include "coordinator/cli/outbox/outbox_source.h"
 
 #define ADOPTION_CONDITION "if the other installation is gone, or this database is a copy of the one that it serves"
 #define ADOPTION_COMMAND "leasectl adopt --app-database URL --actor NAME --reason TEXT"
 
 struct adoption {
-    int64_t remembered, issued;    /* the database's highest fence, and this installation's */
+    struct app_identity database;
+    int64_t remembered, issued;    /* the database's highest fence, and the highest that it can have from here */
     char place[OUTBOX_PLACE_SIZE]; /* of its outbox; empty if it has none that the login can identify */
     bool has_foreign_transfers;    /* the outbox has transfers that only another installation has been given */
     bool has_foreign_forwarder;    /* another installation has forwarded it within 30 s, and since this one was made */

@@ -3,6 +3,7 @@
 #include "coordinator/cli/appdb/app_fences.h"
 #include "coordinator/cli/appdb/transfer_record.h"
 #include "coordinator/cli/apply/adoption.h"
+#include "coordinator/cli/apply/setup_query.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/messages/word.h"
 
@@ -12,20 +13,23 @@ struct adopt {
     struct app_db *db;
     struct adoption seen;
     const char *actor, *reason;
+    struct buf generations;
     struct error error;
 };
 
-static bool record(struct adopt *adopt, const char *generations) {
+static bool record(struct adopt *adopt) {
     struct db_params params;
     struct db_result *floor = NULL;
     db_params_init(&params);
     db_param_text(&params, LOG_N(adopt->seen.remembered));
     db_param_text(&params, adopt->seen.place[0] != '\0' ? adopt->seen.place : NULL);
-    db_param_text(&params, generations);
+    db_param_text(&params, buf_text(&adopt->generations));
     db_param_text(&params, adopt->actor);
     db_param_text(&params, adopt->reason);
-    bool is_ok = db_query_text(adopt->coordinator, "SELECT lease.adopt($1::text::bigint, $2, $3::text::json, $4, $5)",
-                               &params, &floor, &adopt->error);
+    db_param_text(&params, adopt->seen.database.text);
+    bool is_ok =
+        db_query_text(adopt->coordinator, "SELECT lease.adopt($1::text::bigint, $2, $3::text::json, $4, $5, $6)",
+                      &params, &floor, &adopt->error);
     if (is_ok)
         cli_note(adopt->cli,
                  "adopted: new fences start above %s. Jobs go on at their next call. Pauses and cancelled periods of "
@@ -37,14 +41,27 @@ static bool record(struct adopt *adopt, const char *generations) {
     return is_ok;
 }
 
+/* Fences tell nothing once this installation has issued higher ones, as it may have to another application. */
+static bool ask_coordinator(struct adopt *adopt, bool *ret_is_awaited) {
+    struct db_result *row = NULL;
+    bool is_ok = setup_query(adopt->coordinator, "SELECT WHERE lease.awaits_adoption($1, $2::text::json)",
+                             (const char *const[]){adopt->seen.database.text, buf_text(&adopt->generations), NULL},
+                             &row, &adopt->error);
+    *ret_is_awaited = is_ok && db_rows(row) > 0;
+    db_result_free(row);
+    return is_ok;
+}
+
 static enum cli_exit take_over(struct adopt *adopt) {
     struct cli *cli = adopt->cli;
-    struct buf generations = BUF_INIT;
-    bool has_pin = false;
+    bool has_pin = false, is_awaited = false;
+    if (!app_fences_append_generations(adopt->db, &adopt->generations, &adopt->error))
+        return app_db_fail(cli, &adopt->error);
     if (!adoption_look(adopt->coordinator, adopt->db, true, &adopt->seen, &adopt->error) ||
-        !app_fences_has_pin_above(adopt->db, adopt->seen.issued, &has_pin, &adopt->error))
+        !app_fences_has_pin_above(adopt->db, adopt->seen.issued, &has_pin, &adopt->error) ||
+        !ask_coordinator(adopt, &is_awaited))
         return cli_fail_with(cli, &adopt->error);
-    if (!adoption_is_needed(&adopt->seen)) {
+    if (!adoption_is_needed(&adopt->seen) && !is_awaited) {
         cli_note(cli, "nothing to adopt: the database has no fence or transfer of another installation");
         return CLI_YES;
     }
@@ -54,13 +71,9 @@ static enum cli_exit take_over(struct adopt *adopt) {
                         "installation has only just stopped, try again in a minute",
                         "nothing was changed, because another installation is still %s",
                         has_pin ? "running a job in this database" : "forwarding this database's outbox");
-    bool is_ready = transfer_record_keep_stops(adopt->db, &adopt->error) &&
-                    app_fences_append_generations(adopt->db, &generations, &adopt->error);
-    enum cli_exit code = !is_ready                               ? app_db_fail(cli, &adopt->error)
-                         : record(adopt, buf_text(&generations)) ? CLI_YES
-                                                                 : cli_fail_with(cli, &adopt->error);
-    buf_release(&generations);
-    return code;
+    if (adoption_is_needed(&adopt->seen) && !transfer_record_keep_stops(adopt->db, &adopt->error))
+        return app_db_fail(cli, &adopt->error);
+    return record(adopt) ? CLI_YES : cli_fail_with(cli, &adopt->error);
 }
 
 static enum cli_exit run(struct cli *cli) {
@@ -74,6 +87,7 @@ static enum cli_exit run(struct cli *cli) {
         !app_db_open(cli->options.app_database, CLI_UNBOUNDED, &adopt.db, &adopt.error) ? app_db_fail(cli, &adopt.error)
         : !cli_connect(cli, 0, CLI_QUERY_MS, &adopt.coordinator, &adopt.error) ? cli_fail_with(cli, &adopt.error)
                                                                                : take_over(&adopt);
+    buf_release(&adopt.generations);
     app_db_free(adopt.db);
     db_free(adopt.coordinator);
     return code;

@@ -1,4 +1,6 @@
 /* leasectl apply: looks at every step of a set-up file, makes what its logins may, and writes scripts for the rest. */
+#include "coordinator/cli/apply/history.h"
+#include "coordinator/cli/apply/outcome.h"
 #include "coordinator/cli/apply/scripts.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/guard/replicas.h"
@@ -14,12 +16,15 @@ static const struct argument_option options[] = {
     {"print-migration", 0, "[postgresql|mysql]", "print a migration for Flyway, Liquibase or Django; needs no server"},
     {"print-acls", 0, NULL, "print a script that grants the Kafka ACLs; needs no server"},
     {"print-file", 0, NULL, "print the set-up file of a deployment that exists"},
+    {"dismiss", 0, "NAME", "end what 'leasectl stuck' lists of this application's runs; needs no file"},
+    {"take-over", 0, NULL, "set the file's kinds although another database has set them, as after a move"},
+    {"allow-unadopted", 0, NULL, "exit with status 0 if all that is left is 'leasectl adopt'"},
     {"scripts", 0, "FOLDER", "where to write the scripts for what is left (default: the current folder)"},
     {"replicas", 0, "N", "replication factor of new topics (default: as for 'leasectl topics')"},
     REPLICAS_READY_OPTION,
     {0},
 };
-enum { MODES = 6 }; /* they come first, and exclude each other */
+enum { MODES = 7 }; /* they come first, and exclude each other */
 
 static const struct output_column columns[] = {
     {"step", "STEP", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
@@ -62,21 +67,45 @@ static bool is_left_for(const struct plan *plan, enum step_party party) {
     return false;
 }
 
+static bool needs_operator(const struct plan *plan) {
+    for (size_t i = 0; i < plan->count; i++)
+        if (plan->steps[i].state == STEP_DIFFERS && !plan->steps[i].is_tolerated)
+            return true;
+    return false;
+}
+
 /* ---- looking and making ---- */
 
-/* Every step is looked at, so that one run names all mistakes. */
+/* Every step is looked at, so that one run names all mistakes. A run that will fail takes nothing back, because the
+ * application's earlier version then stays. */
 static bool look(struct plan *plan) {
     bool is_ok = true;
     plan_list_steps(plan);
     for (struct step *step = plan->steps; step < plan->steps + plan->count; step++)
-        is_ok &= step->type->look(plan, step);
+        if (step->type->print != NULL || !has(plan, "print-sql"))
+            is_ok &= step->type->look(plan, step);
+    if (is_ok && needs_operator(plan)) {
+        plan_drop_steps(plan, &step_former_login);
+        plan_drop_steps(plan, &step_former_open_table);
+    }
     return is_ok;
 }
 
+static bool has_changed_section(const struct plan *plan, const struct step *step) {
+    for (const struct step *earlier = plan->steps; earlier < step; earlier++)
+        if (earlier->section == step->section && earlier->state == STEP_DONE)
+            return true;
+    return false;
+}
+
 /* After a refusal in the application's database, the later steps there are left too, so that one script has them in
- * order. */
+ * order. Whether a table is guarded or open can depend on the steps before, so those steps look again. */
 static void make(struct plan *plan) {
     for (struct step *step = plan->steps; step < plan->steps + plan->count; step++) {
+        bool may_be_stale =
+            (step->type == &step_guard || step->type == &step_open_tables) && has_changed_section(plan, step);
+        if (may_be_stale && step->state == STEP_IN_PLACE && !step->type->look(plan, step))
+            return;
         if (!step_needs_work(step))
             continue;
         bool must_wait = step->party == PARTY_DATABASE && is_left_for(plan, PARTY_DATABASE);
@@ -179,7 +208,7 @@ static enum cli_exit hand_over(struct plan *plan) {
     bool is_ok = !is_left_for(plan, PARTY_DATABASE) || script_append_sql(plan, &sql);
     if (is_ok && sql.size > 0)
         write_script(plan, "database.sql", &sql, "the database's administrator", "--print-sql",
-                     "That completes the database");
+                     "That completes the database. Then run this command again, to confirm it");
     if (is_left_for(plan, PARTY_KAFKA)) {
         script_append_acls(plan, &acls);
         write_script(plan, "kafka.sh", &acls, "Kafka's operator", "--print-acls", "Then run this command again");
@@ -198,7 +227,7 @@ static enum cli_exit conclude(struct plan *plan) {
     if (find_state(plan, STEP_FAILED) != NULL)
         return fail(plan, find_state(plan, STEP_DONE) != NULL ? "the next run completes the other steps" : NULL);
     for (const struct step *step = plan->steps; step < plan->steps + plan->count; step++)
-        if (step->state == STEP_DIFFERS)
+        if (step->state == STEP_DIFFERS || step->has_warning)
             cli_note(plan->cli, "%s %s: %s", step->type->name, step->subject, buf_text(&step->detail));
     if (has(plan, "plan") || has(plan, "check"))
         return has(plan, "check") && (has_work(plan) || has_left || differs) ? CLI_NO : CLI_YES;
@@ -206,7 +235,7 @@ static enum cli_exit conclude(struct plan *plan) {
         return hand_over(plan);
     if (!differs && find_state(plan, STEP_DONE) == NULL)
         cli_note(plan->cli, "nothing was changed");
-    return differs ? CLI_NO : CLI_YES;
+    return needs_operator(plan) ? CLI_NO : CLI_YES;
 }
 
 /* ---- the modes ---- */
@@ -255,14 +284,19 @@ static enum cli_exit print_file(struct plan *plan) {
 
 static enum cli_exit apply(struct plan *plan) {
     struct error error;
-    bool changes = !has(plan, "plan") && !has(plan, "check");
-    if (!look(plan))
+    bool changes = !has(plan, "plan") && !has(plan, "check") && !has(plan, "print-sql");
+    if (!look(plan)) {
+        if (changes)
+            outcome_record_mistakes(plan);
         return fail(plan, "nothing was changed");
+    }
     if (has(plan, "print-sql"))
         return print(plan, script_append_sql);
     enum cli_exit code = changes && has_work(plan) ? make_alone(plan) : CLI_YES;
     if (code != CLI_YES)
         return code;
+    if (changes)
+        outcome_record(plan);
     if (!installed_list(plan, setup_file_get(&plan->file, "name"), note_installed, plan, &error))
         cli_note(plan->cli, "cannot list what else is installed: %s", error.message);
     show(plan);
@@ -276,10 +310,16 @@ static enum cli_exit connect_and_run(struct plan *plan) {
         return cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
     if (!app_db_open(cli->options.app_database, CLI_UNBOUNDED, &plan->db, &error))
         return app_db_fail(cli, &error);
-    bool needs_coordinator = has(plan, "print-file") || (cli->options.database != NULL && !has(plan, "print-sql"));
-    if (needs_coordinator && !cli_connect(cli, 0, CLI_QUERY_MS, &plan->coordinator, &error))
-        return cli_fail_with(cli, &error);
-    return has(plan, "print-file") ? print_file(plan) : apply(plan);
+    if (has(plan, "print-file"))
+        return cli_connect(cli, 0, CLI_QUERY_MS, &plan->coordinator, &error) ? print_file(plan)
+                                                                             : cli_fail_with(cli, &error);
+    if (cli->options.database != NULL &&
+        !(cli_connect(cli, 0, CLI_QUERY_MS, &plan->coordinator, &error) && history_read(plan, &error))) {
+        if (!has(plan, "print-sql"))
+            return cli_fail_with(cli, &error);
+        cli_note(cli, "warning: the script takes back nothing that was removed from the file: %s", error.message);
+    }
+    return apply(plan);
 }
 
 static enum cli_exit run(struct cli *cli) {
@@ -289,7 +329,9 @@ static enum cli_exit run(struct cli *cli) {
     for (size_t i = 0; i < MODES; i++)
         modes += has(&plan, options[i].name);
     if (modes > 1)
-        return cli_fail(cli, CLI_USAGE, NULL, "give only one of --plan, --check and the --print options");
+        return cli_fail(cli, CLI_USAGE, NULL, "give only one of --plan, --check, --dismiss and the --print options");
+    if (has(&plan, "dismiss"))
+        return outcome_dismiss(cli, arguments_text(&cli->arguments, "dismiss"));
     if (setup_file_path(cli) == NULL && !has(&plan, "print-file"))
         return cli_fail(cli, CLI_USAGE, "see 'leasectl apply --help'", "missing argument: leasectl apply FILE");
     if (cli->options.app_database != NULL)
@@ -310,7 +352,8 @@ const struct cli_command command_apply = {
     .help = "Makes the file's kinds and topics, and in --app-database its guards, the gate, the outbox, the tables of\n"
             "jobs and transfers, and the grants. It looks at everything first, and changes nothing if the file has a\n"
             "mistake. Run it in every deployment: what is in place is left alone, and an interrupted run is\n"
-            "completed by the next. It never resumes, allows, removes or narrows anything.\n"
+            "completed by the next. It never resumes a kind, allows an outbox, or narrows a guard. It overwrites an\n"
+            "operator's value of a key that the file has, and says so. 'leasectl stuck' lists what it leaves undone.\n"
             "\n"
             "Connect to --app-database as the tables' owner, and to --database with the role lease_owner. What these\n"
             "logins may not do is written to one script for the database's administrator and one for Kafka's\n"

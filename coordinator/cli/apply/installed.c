@@ -92,6 +92,7 @@ static bool find_name(struct plan *plan, struct buf *name, struct error *error) 
 bool installed_append_file(struct plan *plan, struct buf *text, struct error *error) {
     struct buf name = BUF_INIT, logins = BUF_INIT;
     bool has_jobs = false;
+    plan->is_described = true;
     bool is_ok =
         find_name(plan, &name, error) &&
         ask(plan, query_of(plan, "installed_logins"), &(struct app_reader){step_list_rows, &logins}, error) &&

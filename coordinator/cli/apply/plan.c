@@ -2,6 +2,8 @@
 #include "coordinator/cli/apply/plan.h"
 
 #include "coordinator/cli/appdb/app_job.h"
+#include "coordinator/cli/apply/history.h"
+#include "coordinator/compose/document.h"
 
 #include <assert.h>
 #include <stdarg.h>
@@ -20,11 +22,17 @@ struct step *plan_add_step(struct plan *plan, const struct step_type *type, cons
     return &plan->steps[plan->count - 1];
 }
 
-static void forget_steps(struct plan *plan) {
-    while (plan->count > 0) {
-        free(plan->steps[--plan->count].subject);
-        buf_release(&plan->steps[plan->count].detail);
+void plan_drop_steps(struct plan *plan, const struct step_type *type) {
+    size_t kept = 0;
+    for (size_t i = 0; i < plan->count; i++) {
+        if (type != NULL && plan->steps[i].type != type) {
+            plan->steps[kept++] = plan->steps[i];
+        } else {
+            free(plan->steps[i].subject);
+            buf_release(&plan->steps[i].detail);
+        }
     }
+    plan->count = kept;
 }
 
 static void add_sections(struct plan *plan, enum setup_type section_type, const struct step_type *type,
@@ -40,10 +48,14 @@ void plan_list_steps(struct plan *plan) {
     const struct setup_file *file = &plan->file;
     const char *login = setup_file_get(file, "login"), *forwarder = setup_file_get(file, "forwarder_login");
     bool has_outbox = setup_file_has_outbox(file);
-    forget_steps(plan);
+    plan_drop_steps(plan, NULL);
+    history_note_file(plan);
     add_sections(plan, SETUP_KIND, &step_kind, NULL);
     add_sections(plan, SETUP_TRANSFERS, &step_kind, NULL);
     add_sections(plan, SETUP_FILES, &step_kind, NULL);
+    for (const struct setup_section *one = file->sections; one < file->sections + file->count; one++)
+        if (one->type == SETUP_GUARD)
+            history_add_steps(plan, &step_former_open_table, one, HISTORY_RELATED_TABLE);
     add_sections(plan, SETUP_GUARD, &step_guard, NULL);
     add_sections(plan, SETUP_FENCED, &step_fenced, NULL);
     add_sections(plan, SETUP_GUARD, &step_open_tables, "leave_open");
@@ -57,12 +69,16 @@ void plan_list_steps(struct plan *plan) {
         plan_add_step(plan, &step_privileges, NULL, login);
     if (has_outbox && forwarder != NULL && (login == NULL || strcmp(login, forwarder) != 0))
         plan_add_step(plan, &step_privileges, NULL, forwarder);
+    history_add_steps(plan, &step_former_login, NULL, HISTORY_LOGIN);
+    history_add_steps(plan, &step_former_login, NULL, HISTORY_FORWARDER);
     plan_add_step(plan, &step_fences, NULL, setup_file_get(file, "name"));
 }
 
 void plan_release(struct plan *plan) {
-    forget_steps(plan);
+    plan_drop_steps(plan, NULL);
     free(plan->steps);
+    document_free(plan->earlier);
+    buf_release(&plan->entries);
     kafka_admin_free(plan->admin);
     db_free(plan->coordinator);
     app_db_free(plan->db);
@@ -109,6 +125,11 @@ bool step_fail_with(struct plan *plan, struct step *step, const struct error *er
     step_fail(step, code, "%s", buf_text(&failure));
     buf_release(&failure);
     return false;
+}
+
+bool step_fail_in_leasehold(struct step *step, const struct error *error) {
+    const char *advice = cli_advice(error);
+    return step_fail(step, cli_exit_of(error), "%s%s%s", error->message, advice ? "; " : "", advice ? advice : "");
 }
 
 bool step_query(struct plan *plan, struct step *step, const char *sql, const char *const *parameters,

@@ -3,7 +3,7 @@
 #define LEASE_CLI_PLAN_H
 
 #include "common/kafka_admin.h"
-#include "coordinator/cli/appdb/app_db.h"
+#include "coordinator/cli/appdb/app_identity.h"
 #include "coordinator/cli/setup/setup_file.h"
 
 enum step_state {
@@ -40,6 +40,8 @@ struct step {
     enum step_state state;
     enum step_party party; /* for whom it is left */
     enum cli_exit code;    /* of its failure */
+    bool has_warning;      /* its detail is also printed as a note */
+    bool is_tolerated;     /* it differs and is reported, but the deployment may go on */
     struct buf detail;
 };
 
@@ -52,16 +54,25 @@ struct plan {
     struct kafka_admin *admin; /* opened on first use */
     struct step *steps;
     size_t count;
-    bool has_printed_guard; /* PostgreSQL's, with the gate */
+    struct app_identity database; /* read by history_read */
+    struct document *earlier;     /* see history.h; NULL if it was not read */
+    struct buf entries;           /* the present file's part of the history */
+    bool is_described;            /* the file was made from what is installed, so nobody has removed what it lacks */
+    bool has_printed_guard;       /* PostgreSQL's, with the gate */
 };
 
 extern const struct step_type step_kind, step_guard, step_fenced, step_open_tables, step_outbox, step_tables,
-    step_access, step_privileges, step_fences;
+    step_access, step_privileges, step_fences, step_former_login, step_former_open_table;
+
+/* Records which settings the file has declared for a kind that is in place, unless the kind is another database's. */
+bool step_kind_remember(struct plan *plan, struct step *step) MUST_USE;
 
 /* Lists the file's steps anew, in the order in which they are made. */
 void plan_list_steps(struct plan *plan);
 struct step *plan_add_step(struct plan *plan, const struct step_type *type, const struct setup_section *section,
                            const char *subject);
+/* Those of one type, or with NULL all. */
+void plan_drop_steps(struct plan *plan, const struct step_type *type);
 void plan_release(struct plan *plan);
 
 bool step_needs_work(const struct step *step);
@@ -70,6 +81,8 @@ bool step_set(struct step *step, enum step_state state, const char *format, ...)
 /* Both are always false. The second takes an error of the application's database. */
 bool step_fail(struct step *step, enum cli_exit code, const char *format, ...) __attribute__((format(printf, 3, 4)));
 bool step_fail_with(struct plan *plan, struct step *step, const struct error *error);
+/* The same for an error of the coordinator's database or of Kafka. */
+bool step_fail_in_leasehold(struct step *step, const struct error *error);
 
 /* Runs one statement in the application's database, with the login's own search path. `parameters` ends with NULL. */
 bool step_query(struct plan *plan, struct step *step, const char *sql, const char *const *parameters,

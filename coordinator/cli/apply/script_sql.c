@@ -30,8 +30,10 @@ static bool append_postgresql(struct plan *plan, struct step *first, struct buf 
     buf_append_text(sql, "--   psql -v ON_ERROR_STOP=1 -f FILE DATABASE\n\nBEGIN ISOLATION LEVEL READ COMMITTED;\n");
     bool is_ok = step_query(plan, first, embedded_query("apply/owner"),
                             (const char *const[]){guard != NULL ? setup_section_table(guard) : "leasehold_job", NULL},
-                            &(struct app_reader){append_lines, sql}) &&
-                 append_steps(plan, sql);
+                            &(struct app_reader){append_lines, sql});
+    buf_append_text(sql, embedded_query("apply/become_owner"));
+    is_ok = is_ok && append_steps(plan, sql);
+    buf_append_text(sql, embedded_query("apply/leave_owner"));
     buf_append_text(sql, "COMMIT;\n");
     return is_ok;
 }

@@ -1,5 +1,5 @@
 /* The steps of `leasectl apply` for a guard and for a fenced table. */
-#include "coordinator/cli/apply/plan.h"
+#include "coordinator/cli/apply/guard_change.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/guard/guard_sql.h"
 #include "coordinator/cli/guard/mysql/mysql_fence.h"
@@ -95,7 +95,7 @@ static void keep_facts(void *facts, const struct app_row *row) {
     *(struct table_facts *)facts = (struct table_facts){true, *row->values[0] == 't', *row->values[1] == 't'};
 }
 
-/* True with `ret_goes_on` if the guard's own tables must tell the rest. */
+/* True with `ret_goes_on` if it has triggers of this version, which must be compared. */
 static bool look_at_table(struct plan *plan, struct step *step, struct table_facts *facts, bool *ret_goes_on) {
     const char *table = setup_section_table(step->section),
                *is_fenced = step->section->type == SETUP_FENCED ? "1" : "0";
@@ -106,83 +106,54 @@ static bool look_at_table(struct plan *plan, struct step *step, struct table_fac
                    &(struct app_reader){keep_facts, facts}) &&
         (facts->exists || step_fail(step, CLI_DATA, "there is no table %s; name it as in SQL", table)) &&
         (guard_sql_install(&upgrade, app_db_get_postgresql(plan->db), &error) || step_fail_with(plan, step, &error));
-    *ret_goes_on = is_ok && facts->has_triggers && upgrade.size == 0 && facts->is_owner;
+    *ret_goes_on = is_ok && facts->has_triggers && upgrade.size == 0;
     if (is_ok && !facts->has_triggers)
         set_missing(step);
     else if (is_ok && upgrade.size > 0)
         step_set(step, STEP_OUTDATED, "an upgrade of the guard");
     else if (is_ok)
-        step_set(step, STEP_IN_PLACE, "%s",
-                 facts->is_owner ? "" : "it has triggers; only their owner can compare them");
+        step->state = STEP_IN_PLACE;
     buf_release(&upgrade);
     return is_ok;
 }
 
-/* Appends a FROM clause with a row if the guard exists and lacks the entry's table: g is the guard, and l the link. */
-static void append_lack(const struct setup_section *section, const struct setup_entry *entry, struct buf *sql) {
-    bool is_link = entry->value[strlen(entry->value) - 1] == ')';
-    buf_appendf(sql, " FROM lease.guarded g JOIN lease.guard_names n ON n.key = g.type,\n  lease.%s(",
-                is_link ? "parse_link" : "link");
-    guard_sql_literal(sql, entry->value);
-    buf_appendf(sql, is_link ? ", '%s') l" : ", NULL, p_role => '%s') l", entry->key);
-    buf_appendf(sql, "\n WHERE n.type = '%s' AND g.relation = ", section->name);
-    guard_sql_literal(sql, setup_section_table(section));
-    buf_append_text(sql,
-                    "::regclass AND NOT EXISTS (SELECT FROM lease.guard_member m WHERE m.type = g.type AND m.no > 0\n"
-                    "  AND m.role = l.role AND m.relation = coalesce(pg_partition_root(l.relation), l.relation))");
-}
-
-static bool is_related(const struct setup_entry *entry) {
-    return setup_entry_is(entry, "child") || setup_entry_is(entry, "reference");
-}
-
-/* lease.add_guard adds no table to a guard that exists. A live run could commit nothing more, so this waits for its
- * end. */
-static void append_additions(const struct setup_section *section, struct buf *script) {
-    for (const struct setup_entry *entry = section->entries; entry < section->entries + section->entry_count; entry++) {
-        if (!is_related(entry))
-            continue;
-        buf_appendf(script, "SELECT lease.refuse_in_use(g.relation, lease.runs_over(ARRAY[g.type])), lease.%s\n",
-                    entry->value[strlen(entry->value) - 1] == ')' ? "guard_linked(n.name, l)"
-                                                                  : "guard_related(n.name, l.relation, l.role)");
-        append_lack(section, entry, script);
-        buf_append_byte(script, '\0');
-    }
-}
-
-static bool find_additions(struct plan *plan, struct step *step, struct buf *tables) {
-    const struct setup_section *section = step->section;
-    struct buf sql = BUF_INIT;
-    bool is_ok = true;
-    for (size_t i = 0; is_ok && i < section->entry_count; i++) {
-        if (!is_related(&section->entries[i]))
-            continue;
-        buf_reset(&sql);
-        buf_append_text(&sql, "SELECT l.relation::text");
-        append_lack(section, &section->entries[i], &sql);
-        is_ok = step_query(plan, step, buf_text(&sql), NULL, &(struct app_reader){step_list_rows, tables});
-    }
-    buf_release(&sql);
+static bool declare(struct plan *plan, struct step *step, struct buf *declarations) {
+    struct call call = {.is_quiet = true};
+    struct error error;
+    add_arguments(&call, plan, step->section);
+    bool is_ok = call_begin(&call, plan, step, setup_section_table(step->section)) &&
+                 (guard_sql_declare(declarations, &call.cli.arguments, &error) || step_fail_with(plan, step, &error));
+    call_release(&call);
     return is_ok;
 }
 
-/* The table may have only the triggers of another guard, whose child it is. */
-static bool compare_guard(struct plan *plan, struct step *step) {
-    static const char find[] = "SELECT FROM lease.guarded g JOIN lease.guard_names n ON n.key = g.type "
-                               "WHERE n.type = $1 AND g.relation = $2::regclass";
-    struct buf tables = BUF_INIT;
-    bool exists = false;
-    bool is_ok =
-        step_query(plan, step, find, (const char *const[]){step->subject, setup_section_table(step->section), NULL},
-                   &(struct app_reader){app_db_note_row, &exists}) &&
-        find_additions(plan, step, &tables);
-    if (is_ok && !exists)
-        set_missing(step);
-    else if (is_ok && tables.size > 0)
-        step_set(step, STEP_OUTDATED, "triggers on %s", buf_text(&tables));
-    else if (is_ok && !run_with(plan, step, "dry-run", NULL) && step->code == CLI_DATA)
+/* The dry run finds damage. */
+static void compare_as_owner(struct plan *plan, struct step *step, const char *declarations) {
+    if (guard_change_compare(plan, step, declarations) && step->state == STEP_IN_PLACE &&
+        !run_with(plan, step, "dry-run", NULL) && step->code == CLI_DATA)
         step->state = STEP_DIFFERS;
-    buf_release(&tables);
+}
+
+/* The table may have only the triggers of another guard, whose child it is. */
+static bool compare_guard(struct plan *plan, struct step *step, bool is_owner) {
+    struct buf declarations = BUF_INIT, checksum = BUF_INIT;
+    bool is_ok = declare(plan, step, &declarations) &&
+                 step_query(plan, step, embedded_query("apply/guard_checksum"),
+                            (const char *const[]){step->subject, setup_section_table(step->section),
+                                                  buf_text(&declarations), NULL},
+                            &(struct app_reader){step_list_rows, &checksum});
+    if (is_ok && checksum.size == 0)
+        set_missing(step);
+    else if (is_ok && is_owner)
+        compare_as_owner(plan, step, buf_text(&declarations));
+    else if (is_ok && strcmp(buf_text(&checksum), "unknown") == 0)
+        step->has_warning =
+            step_set(step, STEP_UNSEEN,
+                     "only its owner can compare it with the file, until the script of --print-sql has run once");
+    if (step->state == STEP_IN_PLACE && !plan->is_described && strcmp(buf_text(&checksum), "other") == 0)
+        step_set(step, STEP_OUTDATED, "its section has changed");
+    buf_release(&declarations);
+    buf_release(&checksum);
     return step->state != STEP_FAILED;
 }
 
@@ -191,7 +162,7 @@ static bool look_at_guard(struct plan *plan, struct step *step) {
     bool goes_on = false;
     if (plan->dialect == APP_MYSQL)
         return look_in_mysql(plan, step);
-    if (!look_at_table(plan, step, &facts, &goes_on) || (goes_on && !compare_guard(plan, step)))
+    if (!look_at_table(plan, step, &facts, &goes_on) || (goes_on && !compare_guard(plan, step, facts.is_owner)))
         return false;
     if (step->state != STEP_MISSING || run_with(plan, step, "dry-run", NULL))
         return true;
@@ -201,18 +172,41 @@ static bool look_at_guard(struct plan *plan, struct step *step) {
 static bool make_guard(struct plan *plan, struct step *step) {
     if (plan->dialect == APP_MYSQL)
         return make_in_mysql(plan, step);
-    struct buf script = BUF_INIT;
+    struct buf script = BUF_INIT, declarations = BUF_INIT, checksum = BUF_INIT;
+    struct step made = {.section = step->section, .subject = step->subject};
     struct error error;
-    bool is_ok = true;
-    if (step->state == STEP_OUTDATED) {
+    bool is_ok = declare(plan, step, &declarations);
+    if (is_ok && step->state == STEP_OUTDATED) {
         is_ok =
             guard_sql_install(&script, app_db_get_postgresql(plan->db), &error) || step_fail_with(plan, step, &error);
         buf_append(&script, "", script.size > 0);
-        append_additions(step->section, &script);
+        guard_change_append_widening(buf_text(&declarations), &script);
     }
-    is_ok = is_ok && step_run_script(plan, step, &script) && run_with(plan, step, NULL, NULL);
+    guard_change_append_checksum(step->section, buf_text(&declarations), &checksum);
+    is_ok = is_ok && step_run_script(plan, step, &script) && run_with(plan, step, NULL, NULL) &&
+            step_run_script(plan, step, &checksum);
+    if (is_ok && !guard_change_compare(plan, &made, buf_text(&declarations))) /* for the history of its tables */
+        is_ok = step_fail(step, made.code, "%s", buf_text(&made.detail));
+    buf_release(&made.detail);
+    buf_release(&declarations);
+    buf_release(&checksum);
     buf_release(&script);
     return is_ok;
+}
+
+static bool print_guard(struct plan *plan, struct step *step, const struct arguments *arguments, struct buf *sql) {
+    struct buf declarations = BUF_INIT, script = BUF_INIT;
+    struct error error;
+    bool is_ok = guard_sql_declare(&declarations, arguments, &error);
+    guard_change_append_widening(buf_text(&declarations), &script);
+    buf_append_text(&script, "SELECT * FROM ");
+    is_ok = is_ok && guard_sql_add(&script, arguments, &error);
+    buf_append_byte(&script, '\0');
+    guard_change_append_checksum(step->section, buf_text(&declarations), &script);
+    step_print_script(plan, &script, sql);
+    buf_release(&declarations);
+    buf_release(&script);
+    return is_ok || step_fail_with(plan, step, &error);
 }
 
 /* MySQL's migration has no guard, which a test database's login could not install. */
@@ -226,7 +220,6 @@ static bool print_triggers(struct plan *plan, struct step *step, struct buf *sql
         return is_printed;
     }
     struct call call = {0};
-    struct buf additions = BUF_INIT;
     struct error error;
     add_arguments(&call, plan, step->section);
     bool is_ok =
@@ -234,15 +227,13 @@ static bool print_triggers(struct plan *plan, struct step *step, struct buf *sql
         (plan->has_printed_guard || guard_sql_install(sql, plan->db ? app_db_get_postgresql(plan->db) : NULL, &error) ||
          step_fail_with(plan, step, &error));
     plan->has_printed_guard = true;
-    append_additions(step->section, &additions);
-    step_print_script(plan, &additions, sql);
-    buf_append_text(sql, "SELECT * FROM ");
-    if (is_ok && step->section->type == SETUP_FENCED)
+    if (is_ok && step->section->type == SETUP_FENCED) {
+        buf_append_text(sql, "SELECT * FROM ");
         guard_sql_fence(sql, &call.cli.arguments);
-    else
-        is_ok = is_ok && (guard_sql_add(sql, &call.cli.arguments, &error) || step_fail_with(plan, step, &error));
-    buf_append_text(sql, ";\n");
-    buf_release(&additions);
+        buf_append_text(sql, ";\n");
+    } else if (is_ok) {
+        is_ok = print_guard(plan, step, &call.cli.arguments, sql);
+    }
     call_release(&call);
     return is_ok;
 }
@@ -260,7 +251,7 @@ static bool look_at_fenced(struct plan *plan, struct step *step) {
     if (!look_at_table(plan, step, &facts, &goes_on))
         return false;
     return !goes_on ||
-           (step_query(plan, step, embedded_query("apply/fenced"),
+           (step_query(plan, step, embedded_query(facts.is_owner ? "apply/fenced" : "apply/fenced_column"),
                        (const char *const[]){step->subject, column != NULL ? column : GUARD_FENCE_COLUMN, NULL},
                        &(struct app_reader){app_db_note_row, &is_intact}) &&
             (is_intact || step_set(step, STEP_OUTDATED, "a repair, or another column")));

@@ -1,7 +1,10 @@
-/* The steps of `leasectl apply` in the coordinator: a kind with its topic, and the comparison of fences. */
-#include "coordinator/cli/apply/adoption.h"
+/* The step of `leasectl apply` for a kind with its topic. */
+#include "common/topics.h"
 #include "coordinator/cli/apply/plan.h"
+#include "coordinator/cli/apply/setup_query.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/outbox/outbox_db.h"
+#include "coordinator/cli/outbox/outbox_source.h"
 #include "coordinator/cli/setup/kind_settings.h"
 #include "coordinator/cli/setup/kind_topic.h"
 #include "coordinator/report/embedded.h"
@@ -10,7 +13,15 @@
 
 enum { REQUEST_MS = 15000 };
 
-/* For a new kind only, so that an operator's later changes stay. A restore needs the transfers of the oldest backup,
+/* The columns of apply/kind.sql. */
+enum { MODE, OUTBOX_OF, CHANGES, SHORTER_KEEP, IS_BUNDLED, IS_PAUSED, VALUES, RIVAL, DECLARED, REPLACED, UNDECLARED };
+
+struct comparison {
+    struct db_result *kind; /* no row if there is no such kind */
+    struct buf owner;       /* empty if this database may change the kind */
+};
+
+/* For a new kind, and for a key that is removed from the file. A restore needs the transfers of the oldest backup,
  * and with 25 attempts no deletion dies of an hour's outage. */
 static const struct {
     enum setup_type type;
@@ -36,28 +47,112 @@ static void add_settings(struct call *call, const struct plan *plan, const struc
         call_add_option(call, "replicas", replicas);
 }
 
-static bool fail_with(struct step *step, const struct error *error) {
-    const char *advice = cli_advice(error);
-    return step_fail(step, cli_exit_of(error), "%s%s%s", error->message, advice ? "; " : "", advice ? advice : "");
+static const char *column(const struct comparison *comparison, size_t index) {
+    return db_text(comparison->kind, 0, index, NULL);
 }
 
-/* The row of apply/kind.sql, or none. */
-static bool compare(struct plan *plan, struct step *step, struct db_result **ret_row) {
-    struct call call = {.command = &command_kind_set, .is_quiet = true};
-    struct buf values = BUF_INIT;
-    struct db_params params;
+static void release(struct comparison *comparison) {
+    db_result_free(comparison->kind);
+    buf_release(&comparison->owner);
+}
+
+static bool takes_over(const struct plan *plan) {
+    return arguments_has(&plan->cli->arguments, "take-over");
+}
+
+/* Appends the call's options as a JSON object of columns, and releases the call. */
+static bool append_columns(struct plan *plan, struct step *step, struct call *call, struct buf *json) {
     struct error error;
+    bool is_ok = call_begin(call, plan, step, step->subject) &&
+                 (kind_settings_append(&call->cli.arguments, json, &error) || step_fail_in_leasehold(step, &error));
+    call_release(call);
+    return is_ok;
+}
+
+/* Appends nothing for a kind that the section would not create, such as a built-in one. */
+static bool append_defaults(struct plan *plan, struct step *step, struct buf *json) {
+    const struct setup_section *section = step->section;
+    char topic[LEASE_KIND_MAX + sizeof ".events"];
+    enum topic_id built_in = TOPIC_COUNT;
+    snprintf(topic, sizeof topic, "%s.events", step->subject);
+    if (topic_find("", topic, &built_in) || (section->type == SETUP_KIND && setup_section_get(section, "mode") == NULL))
+        return true;
+    struct call call = {.command = &command_kind_add, .is_quiet = true};
+    for (size_t i = 0; i < sizeof defaults / sizeof *defaults; i++)
+        if (defaults[i].type == section->type)
+            call_add_option(&call, defaults[i].key, defaults[i].value);
+    return append_columns(plan, step, &call, json);
+}
+
+static bool find_owner(struct plan *plan, struct step *step, struct comparison *comparison) {
+    struct outbox_source source = {0};
+    struct db_result *row = NULL;
+    struct error error;
+    bool is_named = false;
+    if (!outbox_db_is_named(plan->db, &is_named, &error) ||
+        (is_named && !outbox_source_identify(&source, plan->db, true, &error))) {
+        if (!app_db_is_unavailable(&error) && strcmp(error.code, "no_outbox") != 0)
+            return step_fail_with(plan, step, &error);
+        snprintf(source.place, sizeof source.place, "%s", strcmp(error.code, "42501") == 0 ? "?" : "");
+    }
+    const char *const parameters[] = {step->subject,
+                                      setup_file_get(&plan->file, "name"),
+                                      plan->database.text,
+                                      source.place,
+                                      source.server,
+                                      source.name,
+                                      NULL};
+    if (!setup_query(plan->coordinator, embedded_query("apply/kind_owner"), parameters, &row, &error))
+        return step_fail_in_leasehold(step, &error);
+    buf_append_text(&comparison->owner, db_text(row, 0, 0, NULL));
+    if (comparison->owner.size == 0 && *column(comparison, RIVAL) != '\0')
+        buf_appendf(&comparison->owner, "the application %s", column(comparison, RIVAL));
+    db_result_free(row);
+    return true;
+}
+
+static bool compare(struct plan *plan, struct step *step, struct comparison *comparison) {
+    struct call call = {.command = &command_kind_set, .is_quiet = true};
+    struct buf declared = BUF_INIT, of_section = BUF_INIT;
+    struct error error;
+    if (plan->database.text[0] == '\0' && !app_identity_read(plan->db, &plan->database, &error))
+        return step_fail_with(plan, step, &error);
     add_settings(&call, plan, step->section);
-    db_params_init(&params);
-    bool is_ok = call_begin(&call, plan, step, step->subject) &&
-                 (kind_settings_append(&call.cli.arguments, &values, &error) || fail_with(step, &error));
-    db_param_text(&params, step->subject);
-    db_param_text(&params, buf_text(&values));
-    is_ok = is_ok && (db_query_text(plan->coordinator, embedded_query("apply/kind"), &params, ret_row, &error) ||
-                      fail_with(step, &error));
-    db_params_release(&params);
-    buf_release(&values);
-    call_release(&call);
+    bool is_ok = append_columns(plan, step, &call, &declared) && append_defaults(plan, step, &of_section);
+    const char *const parameters[] = {step->subject,
+                                      buf_text(&declared),
+                                      buf_text(&of_section),
+                                      setup_file_get(&plan->file, "name"),
+                                      plan->database.text,
+                                      plan->is_described ? "1" : "0",
+                                      NULL};
+    is_ok =
+        is_ok && (setup_query(plan->coordinator, embedded_query("apply/kind"), parameters, &comparison->kind, &error) ||
+                  step_fail_in_leasehold(step, &error));
+    buf_release(&declared);
+    buf_release(&of_section);
+    return is_ok && (db_rows(comparison->kind) == 0 || takes_over(plan) || find_owner(plan, step, comparison));
+}
+
+static bool remember(struct plan *plan, struct step *step, const struct comparison *comparison) {
+    struct error error;
+    if (db_rows(comparison->kind) == 0 || comparison->owner.size > 0)
+        return true;
+    const char *const parameters[] = {step->subject,
+                                      setup_file_get(&plan->file, "name"),
+                                      plan->database.text,
+                                      column(comparison, DECLARED),
+                                      column(comparison, REPLACED),
+                                      takes_over(plan) ? "1" : "0",
+                                      NULL};
+    return setup_write(plan->coordinator, embedded_query("apply/kind_remember"), parameters, &error) ||
+           step_fail_in_leasehold(step, &error);
+}
+
+bool step_kind_remember(struct plan *plan, struct step *step) {
+    struct comparison comparison = {0};
+    bool is_ok = compare(plan, step, &comparison) && remember(plan, step, &comparison);
+    release(&comparison);
     return is_ok;
 }
 
@@ -72,47 +167,67 @@ static bool look_at_topic(struct plan *plan, struct step *step, bool *ret_lacks_
                  kafka_admin_partition_count(plan->admin, buf_text(&topic), REQUEST_MS, &partitions, &replicas, &error);
     buf_release(&topic);
     *ret_lacks_topic = is_ok && partitions == 0;
-    return is_ok || strcmp(error.code, "kafka_not_authorized") == 0 || fail_with(step, &error);
+    return is_ok || strcmp(error.code, "kafka_not_authorized") == 0 || step_fail_in_leasehold(step, &error);
 }
 
-static bool judge(struct plan *plan, struct step *step, const struct db_result *row, bool lacks_topic) {
-    enum { MODE, OWNER, CHANGES, SHORTENS, IS_BUNDLED, IS_PAUSED };
+/* A shard, or a database that has moved, applies its file before an operator allows its outbox. So only a change is
+ * refused. */
+static bool leave_to_owner(struct step *step, const struct comparison *comparison) {
+    const char *changes = column(comparison, CHANGES);
+    step->has_warning = true;
+    return step_set(step, changes[0] != '\0' ? STEP_DIFFERS : STEP_IN_PLACE,
+                    "it belongs to %s%s%s. Rename the kind in this file, or give this database a Leasehold of its own. "
+                    "Only if this database has replaced that one, run 'leasectl apply' once with --take-over",
+                    buf_text(&comparison->owner), changes[0] != '\0' ? ", so this is not changed: " : "", changes);
+}
+
+static bool set_in_place(struct step *step, const struct comparison *comparison) {
+    step_set(step, STEP_IN_PLACE, "%s", *column(comparison, IS_PAUSED) == '1' ? "it is paused, and stays so" : "");
+    if (*column(comparison, UNDECLARED) != '\0')
+        buf_appendf(&step->detail, "%snot from the file: %s", step->detail.size > 0 ? "; " : "",
+                    column(comparison, UNDECLARED));
+    return true;
+}
+
+static bool judge(struct plan *plan, struct step *step, const struct comparison *comparison, bool lacks_topic) {
     const char *mode = step->section->type != SETUP_KIND ? "pool" : setup_section_get(step->section, "mode");
-    if (db_rows(row) == 0)
+    if (db_rows(comparison->kind) == 0)
         return mode != NULL ? step_set(step, STEP_MISSING, "a %s kind and its topic", mode)
                             : step_fail(step, CLI_DATA, "there is no such kind: to add it, give it a mode");
-    const char *owner = db_text(row, 0, OWNER, NULL), *changes = db_text(row, 0, CHANGES, NULL);
-    if (mode != NULL && strcmp(mode, db_text(row, 0, MODE, NULL)) != 0)
-        return step_fail(step, CLI_DATA, "it exists with the mode %s: use another name", db_text(row, 0, MODE, NULL));
+    const char *owner = column(comparison, OUTBOX_OF), *changes = column(comparison, CHANGES);
+    if (mode != NULL && strcmp(mode, column(comparison, MODE)) != 0)
+        return step_fail(step, CLI_DATA, "it exists with the mode %s: use another name", column(comparison, MODE));
     if (setup_section_is_queue(step->section) && owner[0] != '\0' &&
         strcmp(owner, setup_file_get(&plan->file, "name")) != 0)
         return step_fail(step, CLI_DATA,
                          "it belongs to the application %s. Give this one a kind of its own, as in [files %s-files]. "
                          "If only the name has changed, run 'leasectl kind set %s --outbox-of NAME'",
                          owner, setup_file_get(&plan->file, "name"), step->subject);
-    if (step->section->type == SETUP_TRANSFERS && *db_text(row, 0, IS_BUNDLED, NULL) == '1')
+    if (step->section->type == SETUP_TRANSFERS && *column(comparison, IS_BUNDLED) == '1')
         return step_fail(step, CLI_DATA, "it has bundles, which transfers must not have: use another name");
-    if (*db_text(row, 0, SHORTENS, NULL) == '1')
+    if (comparison->owner.size > 0 && (changes[0] != '\0' || !lacks_topic))
+        return leave_to_owner(step, comparison);
+    if (*column(comparison, SHORTER_KEEP) != '\0')
         return step_set(step, STEP_DIFFERS,
                         "a shorter keep would purge records that a restore needs. Put the present one in the file, or "
                         "run 'leasectl kind set %s --keep %s'",
-                        step->subject, setup_section_get(step->section, "keep"));
+                        step->subject, column(comparison, SHORTER_KEEP));
+    step->has_warning = changes[0] != '\0';
     if (changes[0] != '\0' || lacks_topic)
         return step_set(step, STEP_OUTDATED, "%s%s%s", lacks_topic ? "its topic" : "",
                         lacks_topic && changes[0] != '\0' ? ", " : "", changes);
-    return step_set(step, STEP_IN_PLACE, "%s",
-                    *db_text(row, 0, IS_PAUSED, NULL) == '1' ? "it is paused, and stays so" : "");
+    return set_in_place(step, comparison);
 }
 
 static bool look_at_kind(struct plan *plan, struct step *step) {
-    struct db_result *row = NULL;
+    struct comparison comparison = {0};
     bool lacks_topic = false;
     step->party = PARTY_LEASEHOLD;
     if (plan->coordinator == NULL)
         return step_set(step, STEP_LEFT, "no --database or LEASE_DATABASE is set");
-    bool is_ok =
-        compare(plan, step, &row) && look_at_topic(plan, step, &lacks_topic) && judge(plan, step, row, lacks_topic);
-    db_result_free(row);
+    bool is_ok = compare(plan, step, &comparison) && look_at_topic(plan, step, &lacks_topic) &&
+                 judge(plan, step, &comparison, lacks_topic);
+    release(&comparison);
     return is_ok;
 }
 
@@ -123,35 +238,35 @@ static bool make_topic(struct plan *plan, struct step *step) {
                  kind_topic_create(plan->cli, step->subject, replicas, &error);
     if (!is_ok && strcmp(error.code, "kafka_not_authorized") == 0)
         step->party = PARTY_KAFKA;
-    return is_ok || fail_with(step, &error);
+    return is_ok || step_fail_in_leasehold(step, &error);
+}
+
+static bool change_kind(struct plan *plan, struct step *step) {
+    struct call call = {.command = &command_kind_set};
+    struct comparison comparison = {0};
+    bool is_ok = compare(plan, step, &comparison);
+    if (is_ok && db_rows(comparison.kind) > 0 && *column(&comparison, CHANGES) != '\0') {
+        add_settings(&call, plan, step->section);
+        is_ok = call_begin(&call, plan, step, step->subject) &&
+                call_end(&call, step, kind_settings_write(&call.cli, column(&comparison, VALUES)));
+    }
+    is_ok = is_ok && remember(plan, step, &comparison);
+    call_release(&call);
+    release(&comparison);
+    return is_ok;
 }
 
 /* The topic is made apart, so that a refusal tells Kafka's operator from Leasehold's. */
 static bool make_kind(struct plan *plan, struct step *step) {
-    struct call call = {.command = step->state == STEP_MISSING ? &command_kind_add : &command_kind_set};
+    struct call call = {.command = &command_kind_add};
     bool lacks_topic = false;
     if (!look_at_topic(plan, step, &lacks_topic) ||
         ((lacks_topic || step->state == STEP_MISSING) && !make_topic(plan, step)))
         return false;
+    if (step->state != STEP_MISSING)
+        return change_kind(plan, step);
     add_settings(&call, plan, step->section);
-    return call.count == 0 || call_run(&call, plan, step, step->subject, NULL);
+    return call_run(&call, plan, step, step->subject, NULL) && step_kind_remember(plan, step);
 }
 
 const struct step_type step_kind = {"kind", look_at_kind, make_kind, NULL};
-
-static bool look_at_fences(struct plan *plan, struct step *step) {
-    struct adoption adoption;
-    struct error error;
-    if (plan->coordinator == NULL)
-        return step_set(step, STEP_UNSEEN, "no --database or LEASE_DATABASE is set");
-    if (!adoption_look(plan->coordinator, plan->db, false, &adoption, &error))
-        return fail_with(step, &error);
-    step->state = adoption_is_needed(&adoption) ? STEP_DIFFERS : STEP_IN_PLACE;
-    if (step->state == STEP_DIFFERS) {
-        adoption_append_cause(&adoption, &step->detail);
-        buf_append_text(&step->detail, "; " ADOPTION_CONDITION ", run '" ADOPTION_COMMAND "'");
-    }
-    return true;
-}
-
-const struct step_type step_fences = {"fences", look_at_fences, NULL, NULL};

@@ -1,4 +1,5 @@
-/* The step of `leasectl apply` that declares the tables which a guard leaves open. */
+/* The steps of `leasectl apply` that declare the tables which a guard leaves open, and take that back. */
+#include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/apply/plan.h"
 #include "coordinator/cli/guard/guard_sql.h"
 #include "coordinator/cli/guard/mysql/mysql_keys.h"
@@ -116,3 +117,64 @@ static bool print_open_tables(struct plan *plan, struct step *step, struct buf *
 }
 
 const struct step_type step_open_tables = {"open tables", look_at_open_tables, make_open_tables, print_open_tables};
+
+/* ---- a table that was removed from leave_open ---- */
+
+/* Appends the verb, and the clauses that select the declaration. */
+static bool write_declaration(const struct plan *plan, struct step *step, const char *verb, struct buf *sql) {
+    struct buf name = BUF_INIT;
+    bool is_ok = true;
+    if (plan->dialect == APP_MYSQL) {
+        is_ok = name_mysql_table(step, step->subject, &name);
+        buf_appendf(
+            sql,
+            "%s FROM lease_guard.ignored_table WHERE home = DATABASE() AND type = '%s' AND unread_key = ''\n  AND ",
+            verb, step->section->name);
+        mysql_append_quoted(buf_text(&name), '\'', sql);
+        buf_append_text(sql, " IN (table_name, TRIM(LEADING CONCAT(home, '.') FROM table_name))");
+    } else {
+        buf_appendf(sql, "%s FROM lease.guard_ignored WHERE link = '' AND relation = to_regclass(", verb);
+        guard_sql_literal(sql, step->subject);
+        buf_append_text(sql, ")\n  AND type = lease.key_for(to_regclass(");
+        guard_sql_literal(sql, setup_section_table(step->section));
+        buf_appendf(sql, "), '%s')", step->section->name);
+    }
+    buf_append_byte(sql, '\0');
+    buf_release(&name);
+    return is_ok;
+}
+
+static bool look_at_former(struct plan *plan, struct step *step) {
+    struct buf sql = BUF_INIT;
+    struct error error;
+    bool is_declared = false;
+    bool is_ok = write_declaration(plan, step, "SELECT 1", &sql);
+    if (is_ok &&
+        app_job_query(plan->db, buf_text(&sql), NULL, 0, &(struct app_reader){app_db_note_row, &is_declared}, &error))
+        step_set(step, is_declared ? STEP_OUTDATED : STEP_IN_PLACE, "the file no longer names it");
+    else if (is_ok && plan->dialect == APP_POSTGRESQL && strcmp(error.code, "42501") == 0)
+        step_set(step, STEP_UNSEEN, "only the guard's owner can see it");
+    else if (is_ok && app_db_is_unavailable(&error))
+        step->state = STEP_IN_PLACE; /* The guard is not installed yet. */
+    else if (is_ok)
+        is_ok = step_fail_with(plan, step, &error);
+    buf_release(&sql);
+    return is_ok;
+}
+
+static bool make_former(struct plan *plan, struct step *step) {
+    struct buf script = BUF_INIT;
+    bool is_ok = write_declaration(plan, step, "DELETE", &script) && step_run_script(plan, step, &script);
+    buf_release(&script);
+    return is_ok;
+}
+
+static bool print_former(struct plan *plan, struct step *step, struct buf *sql) {
+    struct buf script = BUF_INIT;
+    bool is_ok = write_declaration(plan, step, "DELETE", &script);
+    step_print_script(plan, &script, sql);
+    buf_release(&script);
+    return is_ok;
+}
+
+const struct step_type step_former_open_table = {"former open table", look_at_former, make_former, print_former};

@@ -79,12 +79,13 @@ static const char *columns_query(const struct plan *plan) {
 /* Only if they are missing, so that a second run takes no lock. The wait is bounded, because Senders queue behind it.
  */
 static void write_columns(const struct plan *plan, struct buf *script) {
-    static const char run[] = "\0PREPARE leasehold_statement FROM @leasehold_sql\0EXECUTE leasehold_statement\0"
-                              "DEALLOCATE PREPARE leasehold_statement";
     const char *exists = strstr(columns_query(plan), "SELECT");
     if (plan->dialect == APP_MYSQL) {
         buf_appendf(script, "SET @leasehold_sql = IF(EXISTS (%s), 'DO 0', '" ADD_COLUMNS "')", exists);
-        buf_append(script, run, sizeof run);
+        mysql_script_end_statement(script);
+        mysql_script_add(script, "SET @leasehold_lock_wait = @@lock_wait_timeout, lock_wait_timeout = 3");
+        mysql_script_add_prepared(script);
+        mysql_script_add(script, "SET lock_wait_timeout = @leasehold_lock_wait");
         return;
     }
     buf_appendf(script,

@@ -55,7 +55,7 @@ bool guard_sql_read_queries(struct buf *text, const struct arguments *arguments,
 static bool append_reads(struct buf *sql, const struct arguments *arguments, struct error *error) {
     struct buf text = BUF_INIT;
     bool is_ok = guard_sql_read_queries(&text, arguments, error);
-    buf_append_text(sql, "p_reads => lease.reads(");
+    buf_append_text(sql, "lease.reads(");
     guard_sql_literal(sql, buf_text(&text));
     buf_append_byte(sql, ')');
     buf_release(&text);
@@ -74,10 +74,15 @@ static void append_array(struct buf *sql, const char *parameter, struct buf *ite
     buf_release(items);
 }
 
+static void declare_array(struct buf *sql, const char *variable, const char *type, struct buf *items) {
+    buf_appendf(sql, ";\n  %s %s", variable, type);
+    if (items->size > 0)
+        buf_appendf(sql, " := ARRAY[%s]::%s", buf_text(items), type);
+    buf_release(items);
+}
+
 /* Each value of the option is a list with commas. */
-static void append_names(struct buf *sql, const char *parameter, const struct arguments *arguments,
-                         const char *option) {
-    struct buf items = BUF_INIT;
+static void list_names(const struct arguments *arguments, const char *option, struct buf *items) {
     for (size_t i = 0; i < arguments->given_count; i++)
         for (const char *at = value_of(arguments, i, option); at != NULL;) {
             at += strspn(at, " ");
@@ -85,16 +90,20 @@ static void append_names(struct buf *sql, const char *parameter, const struct ar
             const char *next = at[size] == ',' ? at + size + 1 : NULL;
             while (size > 0 && at[size - 1] == ' ')
                 size--;
-            append_literal(next_item(&items), at, size);
+            append_literal(next_item(items), at, size);
             at = next;
         }
+}
+
+static void append_names(struct buf *sql, const char *parameter, const struct arguments *arguments,
+                         const char *option) {
+    struct buf items = BUF_INIT;
+    list_names(arguments, option, &items);
     append_array(sql, parameter, &items, "");
 }
 
 /* A value that ends with a list of columns is a link; any other is a table. */
-static void append_related(struct buf *sql, const char *parameter, const struct arguments *arguments, const char *role,
-                           struct buf *links) {
-    struct buf tables = BUF_INIT;
+static void list_related(const struct arguments *arguments, const char *role, struct buf *tables, struct buf *links) {
     for (size_t i = 0; i < arguments->given_count; i++) {
         const char *value = value_of(arguments, i, role);
         if (value != NULL && value[0] != '\0' && value[strlen(value) - 1] == ')') {
@@ -102,9 +111,15 @@ static void append_related(struct buf *sql, const char *parameter, const struct 
             guard_sql_literal(links, value);
             buf_appendf(links, ", '%s')", role);
         } else if (value != NULL) {
-            guard_sql_literal(next_item(&tables), value);
+            guard_sql_literal(next_item(tables), value);
         }
     }
+}
+
+static void append_related(struct buf *sql, const char *parameter, const struct arguments *arguments, const char *role,
+                           struct buf *links) {
+    struct buf tables = BUF_INIT;
+    list_related(arguments, role, &tables, links);
     append_array(sql, parameter, &tables, "::regclass[]");
 }
 
@@ -128,9 +143,29 @@ bool guard_sql_add(struct buf *sql, const struct arguments *arguments, struct er
     append_option(sql, "p_label", arguments_text(arguments, "label"));
     append_option(sql, "p_dry_run", arguments_has(arguments, "dry-run") ? "true" : NULL);
     bool has_query = arguments_has(arguments, "query");
-    buf_append_text(sql, has_query ? ",\n  " : "");
+    buf_append_text(sql, has_query ? ",\n  p_reads => " : "");
     bool is_ok = !has_query || append_reads(sql, arguments, error);
     buf_append_byte(sql, ')');
+    return is_ok;
+}
+
+bool guard_sql_declare(struct buf *sql, const struct arguments *arguments, struct error *error) {
+    struct buf columns = BUF_INIT, children = BUF_INIT, references = BUF_INIT, links = BUF_INIT;
+    list_names(arguments, "columns", &columns);
+    list_related(arguments, "child", &children, &links);
+    list_related(arguments, "reference", &references, &links);
+    buf_append_text(sql, "  p_table regclass := ");
+    guard_sql_literal(sql, arguments->words[0]);
+    buf_append_text(sql, ";\n  p_type text := ");
+    guard_sql_literal(sql, arguments_text(arguments, "type"));
+    declare_array(sql, "p_columns", "text[]", &columns);
+    declare_array(sql, "p_children", "regclass[]", &children);
+    declare_array(sql, "p_references", "regclass[]", &references);
+    declare_array(sql, "p_links", "lease.named_link[]", &links);
+    bool has_query = arguments_has(arguments, "query");
+    buf_appendf(sql, ";\n  p_reads lease.table_read[]%s", has_query ? " := " : "");
+    bool is_ok = !has_query || append_reads(sql, arguments, error);
+    buf_append_text(sql, ";\n");
     return is_ok;
 }
 
@@ -146,7 +181,7 @@ void guard_sql_fence(struct buf *sql, const struct arguments *arguments) {
 }
 
 bool guard_sql_query_findings(struct buf *sql, const struct arguments *arguments, struct error *error) {
-    buf_append_text(sql, "lease.query_findings(");
+    buf_append_text(sql, "lease.query_findings(p_reads => ");
     bool is_ok = append_reads(sql, arguments, error);
     append_names(sql, "p_types", arguments, "type");
     buf_append_byte(sql, ')');

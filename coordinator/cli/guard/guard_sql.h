@@ -22,6 +22,8 @@ void guard_sql_literal(struct buf *sql, const char *text);
 /* Append calls of lease.add_guard and lease.query_findings. They fail if the file of --query cannot be read. */
 bool guard_sql_add(struct buf *sql, const struct arguments *arguments, struct error *error) MUST_USE;
 bool guard_sql_query_findings(struct buf *sql, const struct arguments *arguments, struct error *error) MUST_USE;
+/* Appends the arguments of lease.add_guard as the declarations of a DO block. */
+bool guard_sql_declare(struct buf *sql, const struct arguments *arguments, struct error *error) MUST_USE;
 
 /* Appends the call of lease.fence_table. */
 void guard_sql_fence(struct buf *sql, const struct arguments *arguments);

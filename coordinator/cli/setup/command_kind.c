@@ -172,7 +172,7 @@ bool kind_settings_check(const char *key, const char *value, struct error *error
 static bool read_values(struct change *change, struct error *error) {
     if (!lease_kind_is_well_formed(change->kind, strlen(change->kind)))
         return error_set(error, ERROR_REJECT, "usage", "invalid kind '%.40s': use " KIND_NAME_RULE, change->kind);
-    if (!kind_settings_append(&change->cli->arguments, &change->values, error))
+    if (change->values.size == 0 && !kind_settings_append(&change->cli->arguments, &change->values, error))
         return false;
     return change->values.size > strlen("{}") || change->mode != NULL ||
            error_set(error, ERROR_REJECT, "usage", "no setting given: see 'leasectl kind set --help'");
@@ -282,6 +282,12 @@ static enum cli_exit run_add(struct cli *cli) {
 
 static enum cli_exit run_set(struct cli *cli) {
     return apply(&(struct change){.cli = cli, .kind = cli->arguments.words[0]});
+}
+
+enum cli_exit kind_settings_write(struct cli *cli, const char *json) {
+    struct change change = {.cli = cli, .kind = cli->arguments.words[0]};
+    buf_append_text(&change.values, json);
+    return apply(&change);
 }
 
 static enum cli_exit run_ls(struct cli *cli) {

@@ -10,5 +10,7 @@ const char *kind_settings_option(size_t index);
 bool kind_settings_check(const char *key, const char *value, struct error *error) MUST_USE;
 /* Appends the given settings as a JSON object of columns. */
 bool kind_settings_append(const struct arguments *arguments, struct buf *json, struct error *error) MUST_USE;
+/* Runs `kind set` with such an object in place of the values of its options. */
+enum cli_exit kind_settings_write(struct cli *cli, const char *json);
 
 #endif

@@ -395,6 +395,11 @@ const char *setup_file_get(const struct setup_file *file, const char *key) {
     return setup_section_get(setup_file_find(file, SETUP_APPLICATION), key);
 }
 
+const char *setup_file_forwarder(const struct setup_file *file) {
+    const char *own = setup_file_get(file, "forwarder_login");
+    return own != NULL ? own : setup_file_get(file, "login");
+}
+
 bool setup_entry_is(const struct setup_entry *entry, const char *key) {
     return strcmp(entry->key, key) == 0;
 }

@@ -55,6 +55,8 @@ const struct setup_section *setup_file_find(const struct setup_file *file, enum 
 const char *setup_section_get(const struct setup_section *section, const char *key);
 /* A key of [application]. */
 const char *setup_file_get(const struct setup_file *file, const char *key);
+/* The forwarder's login, or NULL if it is the owner's. */
+const char *setup_file_forwarder(const struct setup_file *file);
 
 bool setup_entry_is(const struct setup_entry *entry, const char *key);
 /* Of a guard or a fenced table. */

@@ -9,6 +9,10 @@ DECLARE
   has_report boolean := lease.forget_refusal(l);
   r lease.result;
 BEGIN
+  IF k.mode = 'run' THEN
+    DELETE FROM lease.application_fault f WHERE f.subject = l.kind || '/' || l.lease AND f.problem = 'name_taken';
+    has_report := has_report OR FOUND;
+  END IF;
   IF c.command = 'retire' THEN
     has_report := lease.retire_job(l) OR has_report;
   END IF;

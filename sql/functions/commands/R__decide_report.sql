@@ -38,6 +38,9 @@ BEGIN
   IF c.code = 'lost' THEN
     PERFORM lease.note_remembered_fence(c.kind || '/' || v_calendar.job, (c.payload::json ->> 'highest_fence')::bigint, p_at);
     RETURN r;
+  ELSIF c.code = 'new' THEN
+    r.basis := lease.check_job_name(c, v_calendar.job, v_calendar.after, l.state, p_at);
+    RETURN r;
   ELSIF c.code = 'unprepared' THEN
     PERFORM lease.note_failed_call(c, v_calendar.job, p_at);
     RETURN r;
@@ -65,6 +68,33 @@ BEGIN
   r.basis := nullif(jsonb_strip_nulls(jsonb_build_object('code', (l.health).code, 'doubts_dismissed_by',
     (SELECT h.doubts_dismissed_by FROM lease.period_history h WHERE h.lease = c.subject AND h.kind = c.kind))), '{}');
   RETURN r;
+END
+$$;
+
+-- A job's name belongs to the databases that have attempted its periods, until it is retired. Returns the latest of them if the
+-- caller's is another. A database that has moved has the job's record, and does not ask.
+CREATE OR REPLACE FUNCTION lease.check_job_name(c lease.input, p_job text, p_after text, p_state text, p_at timestamptz) RETURNS jsonb
+LANGUAGE plpgsql AS $$
+DECLARE
+  v_own constant text := c.payload::json ->> 'place';
+  v_owner constant text := (SELECT h.place FROM lease.period_history h
+                             WHERE h.job = p_job AND h.kind = c.kind AND NOT h.is_retired AND h.place IS NOT NULL
+                             ORDER BY h.place = v_own DESC, h.changed_at DESC LIMIT 1);
+BEGIN
+  IF (v_owner <> v_own) IS NOT TRUE THEN
+    RETURN NULL;
+  END IF;
+  -- A follower needs the periods of its earlier job, whose name decides. So a restore may lack the follower's record.
+  IF EXISTS (SELECT FROM lease.follower f WHERE f.job = p_job AND f.kind = c.kind AND f.after = p_after) THEN
+    RETURN NULL;
+  END IF;
+  IF p_state IS DISTINCT FROM 'finished' OR p_after IS NOT NULL THEN   -- otherwise the job reports finished_in_copy
+    INSERT INTO lease.application_fault
+    VALUES ('name_taken', c.kind || '/' || p_job, left(v_own, 400),
+            format('the job in the database %s pays nobody, because its name belongs to a job in %s: give it another name', v_own, v_owner), p_at)
+    ON CONFLICT DO NOTHING;
+  END IF;
+  RETURN jsonb_build_object('place', v_owner);
 END
 $$;
 

@@ -109,6 +109,9 @@ BEGIN
     DELETE FROM lease.basis_grant b WHERE b.lease = l.lease AND b.kind = l.kind;
     l.evidence := NULL;
   ELSE
+    IF k.generation_floor IS NOT NULL AND (c.again OR c.recurring) AND c.job IS NULL THEN
+      c.generation := greatest(c.generation, k.generation_floor);
+    END IF;
     l := lease.next_generation(l, c);
   END IF;
   IF c.pinned IS NOT NULL OR NOT l.evidence IS NULL THEN

@@ -1,6 +1,6 @@
 SET LOCAL ROLE lease_owner;
 
--- Keeps the history of jobs' periods from their journal rows. No decision reads it. Callers hold the journal's lock, which
+-- Keeps the history of jobs' periods from their journal rows. No grant depends on it. Callers hold the journal's lock, which
 -- also guards these tables.
 
 -- The documented fields of a finish's result. Any other result is a user's own, and must not fail the batch.
@@ -67,6 +67,7 @@ BEGIN
     p.attempts := p.attempts + 1;
     p.began_at := coalesce(p.began_at, j.at);
     p.is_retired := false;
+    p.place := (SELECT l.payload ->> 'place' FROM lease.lease l WHERE l.lease = j.subject AND l.kind = j.kind);
     INSERT INTO lease.period_attempt (kind, lease, number, attempt, holder, fence, began_at)
     VALUES (j.kind, j.subject, j.number, p.attempts, j.holder, j.fence, j.at);
   ELSIF j.event = 'renewed' AND j.basis ? 'started_over' THEN
@@ -79,7 +80,7 @@ BEGIN
   END IF;
   UPDATE lease.period_history h
      SET state = j.state, code = j.basis ->> 'code', attempts = p.attempts, start_overs = p.start_overs, began_at = p.began_at,
-         worked = p.worked, result = p.result, is_retired = p.is_retired, doubts_dismissed_by = NULL
+         worked = p.worked, result = p.result, is_retired = p.is_retired, doubts_dismissed_by = NULL, place = p.place
    WHERE h.lease = j.subject AND h.kind = j.kind;
   DELETE FROM lease.period_attempt a
    WHERE a.lease = j.subject AND a.kind = j.kind AND a.result IS NULL

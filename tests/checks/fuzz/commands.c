@@ -386,6 +386,7 @@ void commands_write_data(const struct command *command, struct buf *json) {
         write_text(json, "next", command->calendar.next);
         write_text(json, "zone", command->calendar.zone);
         write_text(json, "after", command->calendar.after);
+        write_text(json, "place", command->calendar.place);
         write_number(json, "highest_fence", command->calendar.highest_fence);
         write_number(json, "approve_ms", command->calendar.approve_ms);
         write_number(json, "delay_ms", command->delay_ms);

@@ -52,6 +52,9 @@ class Installation:
         """Without the application's database, as the console and the alerts see them."""
         return self.place.ctl_json("stuck", "--problem", code, ok=(YES, NO))
 
+    def await_report(self, words):
+        eventually(lambda: words in str(self.problems("not_adopted")), 60, "a job or a forwarder reports it")
+
     def adopt(self):
         """With the command that `stuck` gives."""
         problem = eventually(lambda: self.problems("not_adopted"), 60, "it is named")[0]
@@ -104,6 +107,7 @@ def test_guarded_job__is_named_and_goes_on_after_one_command(old, install):
     assert "not_adopted" in [row["problem"] for row in new.ctl("stuck", "-o", "json").json]
     with pytest.raises(leasehold.LeaseError):
         settle(new, "june")
+    new.await_report("settlement/statements")
     new.adopt()
 
     assert [settle(new, period) for period in ("may", "june")] == ["ALREADY_FINISHED", "FINISHED"]
@@ -121,6 +125,7 @@ def test_half_done_period__is_named_and_paid_once(old, install, bank, client):
     new = install().serve(old.app, NO)
     payer = new.payer(client, bank)
     assert payer.compute("royalties", "2026-06", {}) != "finished"
+    new.await_report("settlement/royalties")
     new.adopt()
     assert payer.compute("royalties", "2026-06", {}) == "finished"
     assert old.app.query("SELECT count(*), count(DISTINCT payee) FROM royalty") == [(3, 3)]
@@ -149,7 +154,8 @@ def test_transfers__are_held_until_adopted_and_nobody_is_paid_again(old, install
     payer = new.payer(client, bank)
     payer.work("transfers", "no")
     new.forward()
-    assert "not forwarded" in eventually(lambda: new.problems("not_adopted"), 60)[0]["cause"] and len(asked) == 3
+    new.await_report("not forwarded")
+    assert len(asked) == 3
     new.adopt()
     eventually(
         lambda: is_sent("2026-07") and len(new.problems("transfer_refused")) == 2, 90, "both refusals are listed"
@@ -192,3 +198,47 @@ def test_staging__takes_nothing_from_production(old, install, bank, request):
         assert "copy" in eventually(lambda: staging.problems("outbox_held"), 60)[0]["cause"]
         assert staging.place.database.query("SELECT 1 FROM lease.leases WHERE kind = 'transfers'") == []
         staging.ending.close()
+
+
+def book_a_night(installation, app):
+    with client_of(installation.place) as client, contextlib.closing(app.shop.connect()) as connection:
+        with client.run("settlement", app.database.name, again=True) as run, run.transaction(connection):
+            if run.once(connection, "fee"):
+                execute(connection, "INSERT INTO fee VALUES (5)")
+
+
+@pytest.mark.parametrize("first_night", ["before", "between", "after", "passed"])
+@pytest.mark.parametrize("server", SERVERS)
+def test_two_applications__are_each_adopted_and_skip_no_write(install, request, server, first_night):
+    """`first_night` says when their timers first fire, from the two adoptions. With `passed`, no fence is stale."""
+    with app_on(server, request) as one, app_on(server, request) as two:
+        apps, old, new = [with_shop(one), with_shop(two)], install(), install()
+        old.place.database.query("SELECT setval('lease.fence', 100)")
+        for installation in (old, new):
+            installation.file.write_text("[application]\nname = shop\n[guard contract]\n")
+        for app in apps:
+            app.query("CREATE TABLE contract (id int PRIMARY KEY)")
+            app.query("CREATE TABLE fee (amount int)")
+            old.serve(app)
+            for _ in range(2):
+                book_a_night(old, app)
+
+        if first_night == "passed":
+            new.place.database.query("SELECT setval('lease.fence', 1000)")
+        for app in apps:
+            if first_night == "before" and app is one:
+                with pytest.raises(leasehold.LeaseError):
+                    book_a_night(new, app)
+                new.place.ctl("release", f"settlement/{app.database.name}", "--fence", "1", *WHO)
+            new.serve(app, YES if first_night == "passed" else NO)
+            new.ctl("apply", new.file, "--allow-unadopted").check(YES)
+            if first_night == "between" and app is two:
+                book_a_night(new, app)
+            assert "adopted:" in new.ctl("adopt", *WHO).check(YES).err or (first_night, app) == ("passed", two)
+            assert "nothing to adopt" in new.ctl("adopt", *WHO).check(YES).err
+        assert new.problems("not_adopted") == []
+        for app in apps:
+            new.serve(app)
+            book_a_night(new, app)
+        assert [len(app.query("SELECT * FROM fee")) for app in apps] == [3, 4 if first_night == "between" else 3]
+        new.audit()

@@ -7,7 +7,7 @@ import pytest
 
 from planted import ROOT, call, faults
 
-INVARIANTS = re.findall(r"(?m)^\| ([IJTPO]\d+) \|", (ROOT / "RELIABILITY.md").read_text(encoding="utf-8"))
+INVARIANTS = re.findall(r"(?m)^\| ([IJTPOS]\d+) \|", (ROOT / "RELIABILITY.md").read_text(encoding="utf-8"))
 CLIENTS, SERVERS = {"python", "java"}, {"postgresql", "mysql"}
 # Where an invariant is implemented more than once. A fault's name has the invariant, and then the place.
 PLACES = {"J": CLIENTS, "T": CLIENTS, "P": SERVERS, "P2": CLIENTS | SERVERS, "I9": SERVERS | {"topic", "fileserver"}}

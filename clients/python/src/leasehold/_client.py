@@ -28,6 +28,7 @@ from ._job.catch_up import CatchUp
 from ._job.chunks import Part, Work, position_text
 from ._job.entries import entries_of
 from ._job.job import NAME_BYTES, Job, as_one_function, checks_of, for_period, steps_of
+from ._job.name_check import NameCheck
 from ._job.result import PeriodResult, read_result
 from ._job.seal import Seal
 from ._job.stopping import Calls
@@ -413,6 +414,7 @@ class Client:
 
         def report(one: str, more: Json) -> Json:
             unheard.is_heard = True
+            name_check.require(one)
             return self._report(job.kind, f"{job.name}/{one}", more)
 
         def begin(one: Period, more: Json, gives_up: Callable[[Json], bool], stored_basis: str | None) -> Run:
@@ -425,6 +427,7 @@ class Client:
 
             label, resources = f"{job.name}/{one}", _listed(for_period(declared, one))
             unheard.is_heard = True
+            name_check.require(one.name)
             return start_run(
                 self._connect(), job.kind, label, resources, data | more, wait, terms, basis_of, True, True, gives_up
             )
@@ -438,6 +441,7 @@ class Client:
             unheard.watching(transactions),
         ):
             prepare(transactions, unheard)
+            name_check = NameCheck(job, transactions, functools.partial(self._report, job.kind))
             host = Host(lambda: self.holder, begin, report, stop)
             if isinstance(period, Calendar):
                 return CatchUp(job, period, host, transactions).settle()

@@ -2,6 +2,7 @@
 
 from ._message import Message
 
+NAME_TAKEN = Message("name_taken", "the name {0} belongs to a job in the database {1}, and {2} has no record of that job. Give this job another name. If the other job is gone for good, free its name with leasectl retire")
 OUTBOX_HELD = Message("outbox_held", "{0} releases nothing, because this outbox is held as a copy or a restore. Stop the job in a copy. After a restore, run 'leasectl outbox restored {1}'. If the database has only moved, run 'leasectl outbox allow {1} --move'")
 TRANSFER_UNDECIDED = Message("transfer_undecided", "the bank may or may not have made it")
 TRANSFER_REFUSED = Message("transfer_refused", "refused, and nothing was paid")
@@ -25,7 +26,7 @@ ROWS_UNCOMPARED = Message("rows_uncompared", "its guarded rows changed before it
 FOREIGN_ROWS = Message("foreign_rows", "its output {0} has {1} of this period, which the job did not write")
 FOREIGN_ROWS_REFUSAL = Message("foreign_rows", "{0} did not begin: {1}. If they have paid the period in full, use leasectl close --paid-elsewhere, or move the calendar's first period past it; if in part, first pay the rest in the same way. Delete them only if none was paid, because the job then pays everybody")
 RECORD_LEFT_OVER = Message("record_left_over", "every table but leasehold_job was replaced after its last attempt. If an older dump was restored, use leasectl start-over. If the output is intact, set newest_table to NULL in leasehold_job, and dismiss the report")
-FINISHED_IN_COPY = Message("finished_in_copy", "it has finished in the database {0}, but the job also runs in {1}, which does not show that. If one is a copy, stop its job or give it its own Leasehold. Only if the second is the real one, as after a restore, use leasectl start-over with it")
+FINISHED_IN_COPY = Message("finished_in_copy", "it has finished in the database {0}, but the job also runs in {1}, which does not show that. If one is a copy, stop its job or give it its own Leasehold. If the second is another application's new job, rename it. Only if the second is the real one, as after a restore, use leasectl start-over with it")
 ZONE_CHANGED = Message("zone_changed", "{0}, because the calendar's zone has changed. Set the zone back. Or set first to {1}, and correct those hours in a later period")
 BOUNDS_MOVED = Message("zone_changed", "it is half paid, and its bounds have changed. Set the zone back until it has finished")
 PERIOD_RESPELLED = Message("period_respelled", "the job has a record of the period {0}, whose days its calendar would settle again. Spell first ({1}) that way, or set it after that period")

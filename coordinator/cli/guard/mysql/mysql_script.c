@@ -54,6 +54,12 @@ void mysql_script_end(struct buf *script) {
                              "sql_safe_updates = @lease_guard_is_safe");
 }
 
+void mysql_script_add_prepared(struct buf *script) {
+    mysql_script_add(script, "PREPARE leasehold_statement FROM @leasehold_sql");
+    mysql_script_add(script, "EXECUTE leasehold_statement");
+    mysql_script_add(script, "DEALLOCATE PREPARE leasehold_statement");
+}
+
 void mysql_script_leave_role(struct buf *script) {
     mysql_script_add(script, "SET @lease_guard_role = NULL /*M! , @lease_guard_role = CURRENT_ROLE(), ROLE NONE */");
 }

@@ -22,6 +22,8 @@ void mysql_script_add(struct buf *script, const char *format, ...) __attribute__
 /* The session's settings, which the routines and triggers keep. lock_wait_s bounds each wait for a table. */
 void mysql_script_begin(struct buf *script, int lock_wait_s);
 void mysql_script_end(struct buf *script);
+/* Runs the statement in @leasehold_sql. */
+void mysql_script_add_prepared(struct buf *script);
 
 /* On MariaDB, a trigger has none of its definer's roles. So the statements between these run without the session's. */
 void mysql_script_leave_role(struct buf *script);

@@ -19,7 +19,9 @@ SELECT CONCAT('guard ', g.type), CONCAT_WS('\n',
                               ORDER BY n.no SEPARATOR '\n')
             FROM named n JOIN named p ON p.type = n.type AND p.no = n.parent WHERE n.type = g.guard_key),
          (SELECT CONCAT('leave_open = ', GROUP_CONCAT(TRIM(LEADING CONCAT(DATABASE(), '.') FROM i.table_name) ORDER BY 1 SEPARATOR ', '))
-            FROM lease_guard.ignored_table i WHERE i.home = DATABASE() AND i.type = g.type AND i.unread_key = ''))
+            FROM lease_guard.ignored_table i WHERE i.home = DATABASE() AND i.type = g.type AND i.unread_key = ''
+             AND NOT EXISTS (SELECT 1 FROM lease_guard.node n WHERE n.type = g.guard_key AND n.role <> 'cascade'
+                                                                AND CONCAT(n.table_schema, '.', n.table_name) = i.table_name)))
   FROM lease_guard.guards g WHERE g.table_schema = DATABASE()
 UNION ALL
 SELECT CONCAT('fenced ', table_name), CONCAT('column = ', NULLIF(column_name, 'fence'))

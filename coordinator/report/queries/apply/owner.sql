@@ -1,4 +1,4 @@
--- The first statements of an administrator's script: they make the session that of the owner of the table $1, or of what is
+-- The first statements of an administrator's script: they name the owner of the table $1, or of what is
 -- installed already, and give that role what it lacks for the rest.
 SELECT s.statement
   FROM (SELECT pg_get_userbyid(coalesce((SELECT n.nspowner FROM pg_namespace n WHERE n.nspname = 'lease_gate'),
@@ -13,7 +13,7 @@ SELECT s.statement
           NOT has_database_privilege(o.name, current_database(), 'CREATE')),
          (format('GRANT USAGE, CREATE ON SCHEMA %I TO %I', coalesce(current_schema(), 'public'), o.name),
           NOT has_schema_privilege(o.name, coalesce(current_schema(), 'public'), 'CREATE')),
-         (format('SET LOCAL ROLE %I', o.name), true),
+         (format('SELECT set_config(''leasehold.owner'', %L, true)', o.name), true),
          (format('SELECT set_config(''search_path'', %L, true)',
                  (SELECT string_agg(quote_ident(x), ', ') FROM unnest(current_schemas(false)) x)), current_schema() IS NOT NULL)
        ) s (statement, is_needed)

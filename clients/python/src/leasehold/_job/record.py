@@ -157,6 +157,12 @@ class Record:
         prefix = f"{self._key}/"  # SQLite's LIKE ignores case
         return {run.removeprefix(prefix): PeriodState(state) for run, state in found if run.startswith(prefix)}
 
+    def has_attempts(self, transactions: Transactions) -> bool:
+        """For a job's own record: whether any of its periods has been written under a fence."""
+        query = f"SELECT 1 FROM {self._table} WHERE part = '' AND fence > 0 AND {_OF_JOB} LIMIT 1"
+        with transactions.begin() as (_, driver, _):
+            return bool(sql.texts(driver, query, self._pattern))
+
     def read_calendars(self, transactions: Transactions) -> dict[str, str | None]:
         """For the record without a run: the row of each job that has a calendar, by KIND/JOB."""
         query = f"SELECT run, last_position FROM {self._table} WHERE part = '' AND state = 'calendar'"

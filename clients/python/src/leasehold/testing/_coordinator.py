@@ -235,7 +235,7 @@ class Coordinator:
 
     def _note_report(self, run: tuple[str, str], state: str, data: Json) -> None:
         """A period that is held or has ended does not wait."""
-        if data.get("code") in ("unprepared", "lost"):  # the test gets the exception itself
+        if data.get("code") in ("unprepared", "lost", "new"):  # a test gets the exception itself, and has no rival job
             return
         if "code" not in data:
             self.reports.pop(run, None)

@@ -33,6 +33,7 @@ import leasehold.internal.job.Entry;
 import leasehold.internal.job.Following;
 import leasehold.internal.job.History;
 import leasehold.internal.job.LateChanges;
+import leasehold.internal.job.NameCheck;
 import leasehold.internal.job.Output;
 import leasehold.internal.job.Reporter;
 import leasehold.internal.job.Sealed;
@@ -358,8 +359,13 @@ public final class JobCall {
         client.requireOpen();
         History history = historyOf(client, application, database, kind, job);
         Unheard unheard = unheard(history, calendar == null ? period : calendar.periods.first);
-        Reporter coordinator = (name, data) -> {
+        var nameCheck = new NameCheck(history, kind, job, after, this::send);
+        Consumer<String> beforeSend = name -> {
             unheard.hear();
+            nameCheck.require(name);
+        };
+        Reporter coordinator = (name, data) -> {
+            beforeSend.accept(name);
             return report(name, data);
         };
         client.stopping.enter();
@@ -368,11 +374,13 @@ public final class JobCall {
                 release.prepare(unheard);
             }
             if (calendar == null) {
-                return settle(history, new Span(period, null, null), coordinator, unheard, code, release);
+                var span = new Span(period, null, null);
+                return nameCheck.confirm(settle(history, span, coordinator, beforeSend, code, release));
             }
-            return new CalendarCall(history, calendar.terms(after), sealed != null,
+            JobOutcome outcome = new CalendarCall(history, calendar.terms(after), sealed != null,
                     () -> client.backend.now(client.clock), coordinator)
-                    .execute((span, reporter) -> settle(history, span, reporter, unheard, code, release), watches());
+                    .execute((span, reporter) -> settle(history, span, reporter, beforeSend, code, release), watches());
+            return nameCheck.confirm(outcome);
         } catch (Exception error) {
             unheard.note(history, error);
             throw error;
@@ -391,8 +399,8 @@ public final class JobCall {
                 kind + "/" + name);
     }
 
-    private <E extends Exception> JobOutcome settle(History ofJob, Span span, Reporter reporter, Unheard unheard,
-            Handler<JobPeriod, E> code, Release release) throws E {
+    private <E extends Exception> JobOutcome settle(History ofJob, Span span, Reporter reporter,
+            Consumer<String> beforeSend, Handler<JobPeriod, E> code, Release release) throws E {
         Span own = span.in(columnZone());
         var declared = new Declared(kind, own, columnZone() != null,
                 calendar == null ? Duration.ZERO : calendar.periods.delay, new Output(output, kept, own), allowsEmpty,
@@ -401,11 +409,11 @@ public final class JobCall {
                 new Coverage(exempt, source(), replica, () -> typesOf(span), () -> queriesOf(span)),
                 sealed == null ? null : Sealed.describe(output, sealed, currency), release);
         var call = new Call(ofJob.of(ofJob.run() + "/" + span.name()), declared, reporter, client.stopping,
-                client::holder, request -> start(span, request, unheard), run -> (RunAttempt) run.attempt);
+                client::holder, request -> start(span, request, beforeSend), run -> (RunAttempt) run.attempt);
         return call.execute(attempt -> code.handle(new JobPeriod(attempt)));
     }
 
-    private Run start(Span span, Call.StartRequest request, Unheard unheard) {
+    private Run start(Span span, Call.StartRequest request, Consumer<String> beforeSend) {
         RunBuilder run = client.run(kind, job + "/" + span.name()).waitUpTo(Duration.ofMinutes(1)).afresh(true)
                 .again(request.again()).resume(true).transactional(true).requireGuarded(true)
                 .ofJob(job, request.givesUp(), request.prefersFastDigests()).database(source());
@@ -415,7 +423,7 @@ public final class JobCall {
         reads.forEach(resources -> run.resources(resources.apply(periodOf(span))));
         queriesOf(span).forEach(query -> run.watch(query.sql(), query.parameters()));
         options.forEach(option -> option.accept(run));
-        unheard.hear();
+        beforeSend.accept(span.name());
         return client.backend.isInTestTransaction() ? run.start() : application.start(run);
     }
 

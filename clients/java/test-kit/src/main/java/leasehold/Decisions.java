@@ -152,7 +152,7 @@ final class Decisions {
         boolean mayWait = row == null || row.is("free");
         if (code == null) {
             reports.remove(label);
-        } else if (!List.of("unprepared", "lost").contains(code) // the test gets the exception itself
+        } else if (!List.of("unprepared", "lost", "new").contains(code) // the test gets the exception itself
                 && (mayWait || !List.of("waiting", "foreign").contains(code))) {
             String reason = data.path("reason").asText();
             String earlier = reports.getOrDefault(label, "");
