@@ -71,7 +71,7 @@ $$;
 
 -- A recurring job must not continue the generation of a run that did not end: a gate would skip its effects as duplicates.
 CREATE OR REPLACE FUNCTION lease.ends_predecessor(l lease.lease, c lease.input) RETURNS boolean
-LANGUAGE sql IMMUTABLE AS $$ SELECT c.recurring IS TRUE AND l.state = 'free' AND l.attempt > 0 $$;
+LANGUAGE sql IMMUTABLE AS $$ SELECT l.state = 'free' AND (c.recurring AND l.attempt > 0 OR c.replay = 'adopted') IS TRUE $$;
 
 CREATE OR REPLACE FUNCTION lease.end_predecessor(l lease.lease, p_at timestamptz) RETURNS lease.decision
 LANGUAGE plpgsql AS $$

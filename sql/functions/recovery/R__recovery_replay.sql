@@ -24,8 +24,9 @@ BEGIN
     c := p_inputs[known.ord];
     c.replay := CASE WHEN known.number <= known.ended_number AND known.is_rerun IS NOT TRUE THEN 'superseded' WHEN known.number IS NOT NULL THEN 'due' END;
     c.generation := known.open_generation + ((c.again OR c.recurring) IS TRUE AND c.replay IS NULL OR c.start_over IS TRUE)::int;
-    IF c.command = 'start' AND c.again AND c.job IS NULL AND c.replay IS NULL AND lease.is_open_from_before_adoption(c, known.open_generation) THEN
-      c.recurring := true;   -- which ends that generation
+    IF c.command = 'start' AND (c.again OR c.recurring) AND c.job IS NULL AND c.replay IS NULL
+       AND lease.is_open_from_before_adoption(c, known.open_generation) THEN
+      c.replay := 'adopted';   -- which ends that generation
     END IF;
     p_inputs[known.ord] := c;
   END LOOP;
