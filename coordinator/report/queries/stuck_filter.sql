@@ -6,3 +6,4 @@ AND ($2::text IS NULL OR NOT EXISTS (
        UNION ALL
        SELECT FROM lease.setups s WHERE s.application = candidate.subject::text AND s.application <> $2
                                     AND s.application NOT IN (SELECT k.kind FROM lease.kinds k)))
+AND ($2::text IS NULL OR own.code <> 'setup_differs' OR candidate.subject::text = $2)

@@ -94,8 +94,8 @@ class Example implements CommandLineRunner {
         ExecutorService threads = Executors.newFixedThreadPool(THREADS);
         List<CompletableFuture<Void>> payments = beans.getBean(Payouts.class).findAll().stream()
                 .map(payout -> CompletableFuture.runAsync(() -> pay(month, payout), threads)).toList();
+        threads.shutdown(); // It comes first, or a failed payment would keep the process from ending.
         payments.forEach(CompletableFuture::join);
-        threads.shutdown();
     }
 
     private void pay(String month, Payout payout) {
