@@ -72,13 +72,17 @@ END
 $$;
 
 -- A job's name belongs to the databases that have attempted its periods, until it is retired. Returns the latest of them if the
--- caller's is another. A database that has moved has the job's record, and does not ask.
+-- caller's is another. A database that has moved has the job's record, and does not ask. Periods whose names differ in more than
+-- their dates, such as two tenants' acme-2026-06 and zenith-2026-06, never meet, so their databases may share the name.
 CREATE OR REPLACE FUNCTION lease.check_job_name(c lease.input, p_job text, p_after text, p_state text, p_at timestamptz) RETURNS jsonb
 LANGUAGE plpgsql AS $$
 DECLARE
   v_own constant text := c.payload::json ->> 'place';
+  v_date constant text := '^\d+$|20\d\d([-./]?[WQHT]?\d\d?){0,2}';
+  v_series constant text := regexp_replace(substr(c.subject, length(p_job) + 2), v_date, '');
   v_owner constant text := (SELECT h.place FROM lease.period_history h
                              WHERE h.job = p_job AND h.kind = c.kind AND NOT h.is_retired AND h.place IS NOT NULL
+                               AND regexp_replace(substr(h.lease, length(p_job) + 2), v_date, '') = v_series
                              ORDER BY h.place = v_own DESC, h.changed_at DESC LIMIT 1);
 BEGIN
   IF (v_owner <> v_own) IS NOT TRUE THEN

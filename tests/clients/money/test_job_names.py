@@ -66,3 +66,11 @@ def test_database_that_has_moved__keeps_its_names(month, request, tmp_path):
     assert month.compute() == "finished"
     with other_application(month, request, tmp_path, month.app.dump()) as moved:
         assert moved.compute(month.job, "2026-07", SEALED) == "finished"
+
+
+def test_tenants_whose_periods_have_other_names__share_a_job(month, request, tmp_path):
+    month.earn({"ann": "10"})
+    assert month.payer.compute(month.job, "shop1-2026-06", SEALED) == "finished"
+    with other_application(month, request, tmp_path) as tenant:
+        assert "Give this job another name" in tenant.compute(month.job, "shop1-2026-07", SEALED)
+        assert tenant.compute(month.job, "shop2-2026-06", SEALED) == "finished"
