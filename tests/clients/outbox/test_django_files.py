@@ -15,7 +15,6 @@ from applications import python
 from cache import cached
 from java_client import ROOT
 from leasectl import Leasectl
-from pages import snippet
 from processes import run
 from shops import shop_on
 
