@@ -102,7 +102,8 @@ def test_link__is_restored_and_erased_with_its_file(site):
     site.enqueue("docs/a"), site.enqueue("docs/link"), site.work()
     assert [line.type for line in site.deleter.restore("files", ["./current/link"])] == ["restored"]
     assert (site.root / "docs/link").exists()
-    assert site.deleter.erase("files", "./current/link", actor="ann", reason="a leak").type == "erased"
+    finding = site.deleter.erase("files", "./current/link", actor="ann", reason="a leak")
+    assert finding.type == "erased" and finding.detail.endswith(": docs/a")
     assert not list((site.root / "docs").iterdir())
     site.use("absolute")
     assert site.report()["absolute"].startswith("missing")

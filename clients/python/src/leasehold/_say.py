@@ -2,7 +2,7 @@
 
 from ._message import Message
 
-NAME_TAKEN = Message("name_taken", "the name {0} belongs to a job in the database {1}, and {2} has no record of that job. Give this job another name. If the other job is gone for good, free its name with leasectl retire")
+NAME_TAKEN = Message("name_taken", "the name {0} belongs to a job in the database {1}, and {2} has no record of that job. If it is a copy, such as staging, stop its job, which would pay again under any name. Give this job another name only if it is another application's. If the other job is gone for good, free its name with leasectl retire")
 OUTBOX_HELD = Message("outbox_held", "{0} releases nothing, because this outbox is held as a copy or a restore. Stop the job in a copy. After a restore, run 'leasectl outbox restored {1}'. If the database has only moved, run 'leasectl outbox allow {1} --move'")
 TRANSFER_UNDECIDED = Message("transfer_undecided", "the bank may or may not have made it")
 TRANSFER_REFUSED = Message("transfer_refused", "refused, and nothing was paid")
@@ -183,6 +183,7 @@ QUEUE_QUESTION = Message(None, "Queue {0} files for deletion? Type yes to go on:
 ERASE_NEEDS_ACTOR = Message(None, "say who asks for the erasure, and why")
 NOTHING_TO_ERASE = Message(None, "neither the store nor its quarantine has this key")
 ERASED_BY = Message(None, "erased by {0}: {1}")
+ERASED_TARGETS = Message(None, "{0}; it was a link, so these are erased too, also for the rows that name them: {1}")
 ERASED_IN_USE = Message(None, "{0} still names it: clear that row")
 ERASE_FAILED = Message(None, "the erasure that {0} asked for has failed: {1}")
 COLUMN_NOT_TEXT = Message(None, "it has bytes that are not UTF-8 text, as compressed or encrypted values have: check such a column with your own query")

@@ -52,6 +52,8 @@ class Erasure:
             return self._finding("failed", detail)
         if used:
             detail = say.ERASED_IN_USE(used[min(used)] or "your check")
+        if targets := self._keys[1:]:
+            detail = say.ERASED_TARGETS(detail, ", ".join(targets))
         return self._finding("erased", detail)
 
     def _follow_links(self) -> None:

@@ -150,7 +150,9 @@ class FileNamesTest {
             site.drop("docs/a", "docs/link");
             assertEquals("restored", site.deleter.restore(client, "files", List.of("./current/link")).get(0).type());
             assertTrue(Files.exists(site.root.resolve("docs/link")));
-            assertEquals("erased", site.deleter.erase(client, "files", "./current/link", "ann", "a leak").type());
+            Finding finding = site.deleter.erase(client, "files", "./current/link", "ann", "a leak");
+            assertEquals("erased", finding.type());
+            assertTrue(finding.detail().endsWith(": docs/a"), finding.detail());
             assertFalse(site.store.exists("docs/a") || site.store.exists("docs/link"));
             site.use("absolute");
             assertTrue(site.report().get("absolute").startsWith("missing"));

@@ -69,6 +69,9 @@ public final class Erasure {
         if (!used.isEmpty()) {
             detail = Say.ERASED_IN_USE.of(Objects.toString(used.get(Collections.min(used.keySet())), "your check"));
         }
+        if (keys.size() > 1) {
+            detail = Say.ERASED_TARGETS.of(detail, String.join(", ", keys.subList(1, keys.size())));
+        }
         return finding("erased", detail);
     }
 

@@ -2,7 +2,7 @@ package leasehold.internal.text;
 
 /** Written by tools/findings/generate.py from findings/. Do not edit. */
 public interface Say {
-    Message NAME_TAKEN = new Message("name_taken", "the name {0} belongs to a job in the database {1}, and {2} has no record of that job. Give this job another name. If the other job is gone for good, free its name with leasectl retire");
+    Message NAME_TAKEN = new Message("name_taken", "the name {0} belongs to a job in the database {1}, and {2} has no record of that job. If it is a copy, such as staging, stop its job, which would pay again under any name. Give this job another name only if it is another application's. If the other job is gone for good, free its name with leasectl retire");
     Message OUTBOX_HELD = new Message("outbox_held", "{0} releases nothing, because this outbox is held as a copy or a restore. Stop the job in a copy. After a restore, run 'leasectl outbox restored {1}'. If the database has only moved, run 'leasectl outbox allow {1} --move'");
     Message TRANSFER_UNDECIDED = new Message("transfer_undecided", "the bank may or may not have made it");
     Message TRANSFER_REFUSED = new Message("transfer_refused", "refused, and nothing was paid");
@@ -175,6 +175,7 @@ public interface Say {
     Message ERASE_NEEDS_ACTOR = new Message(null, "say who asks for the erasure, and why");
     Message NOTHING_TO_ERASE = new Message(null, "neither the store nor its quarantine has this key");
     Message ERASED_BY = new Message(null, "erased by {0}: {1}");
+    Message ERASED_TARGETS = new Message(null, "{0}; it was a link, so these are erased too, also for the rows that name them: {1}");
     Message ERASED_IN_USE = new Message(null, "{0} still names it: clear that row");
     Message ERASE_FAILED = new Message(null, "the erasure that {0} asked for has failed: {1}");
     Message COLUMN_NOT_TEXT = new Message(null, "it has bytes that are not UTF-8 text, as compressed or encrypted values have: check such a column with your own query");
