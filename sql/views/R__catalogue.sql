@@ -39,7 +39,7 @@ CREATE OR REPLACE VIEW lease.choice_types (name, condition, command, destroys) A
   ('writes_confirmed', 'once you have checked its amounts and its other writes, such as balances, and taken back by hand what was written twice', 'leasectl dismiss %1$s --doubts %4$s', NULL),
   ('skipped_paid', 'once you have paid the skipped items in a later period, or found that they are not owed', 'leasectl dismiss %1$s %4$s', NULL),
   ('approved', 'once its seal is approved in your application, to follow the release''s next call', 'leasectl jobs %2$s', NULL),
-  ('copy_stopped', 'if the database that was refused is a copy, once you have stopped its job', 'leasectl dismiss %1$s %4$s', NULL),
+  ('copy_stopped', 'once you have stopped the job of a copy, or renamed that of another application', 'leasectl dismiss %1$s %4$s', NULL),
   ('calendar_corrected', 'once you have corrected the job''s calendar, to follow its next call', 'leasectl jobs %2$s', NULL);
 COMMENT ON VIEW lease.choice_types IS 'What an operator can do about a run. Internal.';
 

@@ -200,9 +200,9 @@ static bool judge(struct plan *plan, struct step *step, const struct comparison 
     if (setup_section_is_queue(step->section) && owner[0] != '\0' &&
         strcmp(owner, setup_file_get(&plan->file, "name")) != 0)
         return step_fail(step, CLI_DATA,
-                         "it belongs to the application %s. Give this one a kind of its own, as in [files %s-files]. "
+                         "it belongs to the application %s. Give this one a kind of its own, such as %s-%s. "
                          "If only the name has changed, run 'leasectl kind set %s --outbox-of NAME'",
-                         owner, setup_file_get(&plan->file, "name"), step->subject);
+                         owner, setup_file_get(&plan->file, "name"), step->subject, step->subject);
     if (step->section->type == SETUP_TRANSFERS && *column(comparison, IS_BUNDLED) == '1')
         return step_fail(step, CLI_DATA, "it has bundles, which transfers must not have: use another name");
     if (comparison->owner.size > 0 && (changes[0] != '\0' || !lacks_topic))

@@ -95,7 +95,8 @@ BEGIN
   IF p_state IS DISTINCT FROM 'finished' OR p_after IS NOT NULL THEN   -- otherwise the job reports finished_in_copy
     INSERT INTO lease.application_fault
     VALUES ('name_taken', c.kind || '/' || p_job, left(v_own, 400),
-            format('the job in the database %s pays nobody, because its name belongs to a job in %s: give it another name', v_own, v_owner), p_at)
+            format('the job in the database %s pays nobody, because its name belongs to a job in %s: stop it if it is a copy, and otherwise give it another name',
+                   v_own, v_owner), p_at)
     ON CONFLICT DO NOTHING;
   END IF;
   RETURN jsonb_build_object('place', v_owner);
