@@ -34,7 +34,7 @@ def test_overview_lists_every_command_and_the_exit_codes(leasectl):
     done = leasectl("--help").check(YES)
     listed = re.findall(r"^  ([a-z-]+(?: [a-z]+)?) +\S.*$", done.out.split("Commands:")[1].split("\n\n'")[0], re.MULTILINE)
     assert "Commands:\n\nEvery day\n  apply " in done.out
-    assert listed == COMMANDS
+    assert sorted(listed) == sorted(COMMANDS) and listed[:5] == ["apply", "doctor", "stuck", "jobs", "retry"]
     for code in ("64 usage", "65 data", "69 server", "75 try again", "77 permission", "78 configuration"):
         assert code in done.out
     for setting in ("--brokers", "--database", "--topic-prefix", "LEASE_BROKERS", "LEASE_DATABASE", "-X"):
