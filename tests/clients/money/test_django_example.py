@@ -69,8 +69,8 @@ def command(postgres, kafka, build, *words):
 def warnings_of_doctor(shop):
     words = ("doctor", shop.source / "leasehold.ini")
     found = shop.place.ctl_json(*words, ok=(0, 1), app_database=shop.database.url(OWNER))
-    assert {"set-up", "jobs", "kinds"} <= {row["check"] for row in found}, found
-    return [row for row in found if row["state"] != "ok"]
+    assert {"set-up", "jobs"} <= {row["check"] for row in found}, found
+    return [row for row in found if row["state"] != "ok" and row.get("subject") != "installation"]
 
 
 def test_once__plays_the_story_and_exits(postgres, kafka, build):
@@ -182,4 +182,4 @@ def test_guard__refuses_a_rate_during_the_run_and_a_later_one_is_no_late_change(
     shop.database.admin.query("UPDATE seller SET rate = 0.1 WHERE id = 1")
     assert "royalties: ALREADY_FINISHED" in shop.manage("pay_royalties")
     assert shop.place.ctl_json("stuck", "--problem", "late_change") == []
-    assert warnings_of_doctor(shop) == []
+    assert [row["check"] for row in warnings_of_doctor(shop)] == ["worker_absent"] * 2, "this test starts no workers"

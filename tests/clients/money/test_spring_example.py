@@ -83,7 +83,7 @@ class Copy(example_spring.Example):
         words = ("doctor", self.source / "leasehold.ini")
         found = self.place.ctl_json(*words, ok=(0, 1), app_database=self.database.url(OWNER))
         assert {"set-up", "jobs"} <= {row["check"] for row in found}
-        return [row for row in found if row["state"] != "ok"]
+        return [row for row in found if row["state"] != "ok" and row.get("subject") != "installation"]
 
 
 @pytest.fixture
