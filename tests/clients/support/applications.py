@@ -1,4 +1,4 @@
-"""The applications in payouts/, which pay out under a lease as a script tells them.
+"""The applications in attempts/, which pay out under a lease as a script tells them.
 
 A script is a sequence of steps, and some steps enclose others: "run(tx(once pay) throw)". Both applications know:
 
@@ -33,7 +33,7 @@ from probe import Probes
 from processes import run
 from spring_builds import payouts_classpath
 
-SOURCES = Path(__file__).resolve().parents[1] / "payouts"
+SOURCES = Path(__file__).resolve().parents[1] / "attempts"
 SHORT_S = 6  # the TTL of a script that loses its lease
 SCHEMA = """
 CREATE TABLE contract (name text PRIMARY KEY, rate int NOT NULL);

@@ -69,7 +69,7 @@ class PythonHolder:
 
 
 class JavaHolder:
-    """payouts/Holder.java, a Spring Boot application with the starter."""
+    """attempts/Holder.java, a Spring Boot application with the starter."""
 
     def __init__(self, place, shop):
         java = [*JAVA, "-Xmx1g", *JVM_QUICK, "-cp", payouts_classpath(3), "payouts.Holder"]

@@ -88,14 +88,14 @@ def migrate(source):
 
 
 def payouts_classpath(boot):
-    sources = [source if boot < 4 else migrate(source) for source in sorted(CLIENTS.glob("payouts/*.java"))]
+    sources = [source if boot < 4 else migrate(source) for source in sorted(CLIENTS.glob("attempts/*.java"))]
     classpath = starter() + [jar for jar in libraries(boot) if not OPTIONAL.search(jar.name)]
     return join([compile_java("payouts", sources, classpath), *classpath])
 
 
 def kotlin_beans():
-    """The classes of payouts/Beans.kt, and then Kotlin's libraries."""
-    folder, source = Path(jars(name="kotlin")), CLIENTS / "payouts/Beans.kt"
+    """The classes of attempts/Beans.kt, and then Kotlin's libraries."""
+    folder, source = Path(jars(name="kotlin")), CLIENTS / "attempts/Beans.kt"
     runtime = [next(folder.glob(f"{name}-*.jar")) for name in ("kotlin-stdlib", "kotlin-reflect", "kotlinx-coroutines")]
     compiler = [*JAVA, "-Xmx1g", *JVM_QUICK, "-cp", f"{folder}/*", "org.jetbrains.kotlin.cli.jvm.K2JVMCompiler"]
     compiler += ["-no-stdlib", "-no-reflect", "-jvm-target", "17", "-cp", f"{payouts_classpath(3)}:{join(runtime)}"]

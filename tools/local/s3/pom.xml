@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The jars of the AWS client for S3, for tests/clients/outbox. Nothing is built from this. -->
+<!-- The jars of the AWS client for S3, for tests/clients/files. Nothing is built from this. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>leasehold.tests</groupId>
