@@ -183,14 +183,6 @@ static bool read_cause(struct reading *reading, const struct member *member, con
     return read_checked(reading, member, value, check_cause, "restore or requeue");
 }
 
-static enum event_reason check_dismissal(struct slice text) {
-    return check_choice(text, (const char *const[]){"doubts", NULL});
-}
-
-static bool read_dismissal(struct reading *reading, const struct member *member, const json_t *value) {
-    return read_checked(reading, member, value, check_dismissal, "doubts");
-}
-
 static enum event_reason check_report_code(struct slice text) {
     return check_choice(text, (const char *const[]){"waiting", "foreign", "blocked", "changed", "unprotected", "unprepared", "lost", "new", "deleter", NULL});
 }
@@ -488,7 +480,7 @@ static const struct member retry_members[] = {
     TRANSFER,
 };
 #define CAUSE {"cause", read_cause, false, AT(resolution), 0, 0}
-static const struct member dismiss_members[] = {ACTION, {"what", read_dismissal, false, AT(code), 0, 0}, CAUSE};
+static const struct member dismiss_members[] = {ACTION, {"what", read_id, false, AT(code), 0, 0}, CAUSE};
 static const struct member close_members[] = {RESTART, {"close", read_closing, false, AT(code), 0, 0}, CAUSE};
 static const struct member report_members[] = {
     HOLDER,

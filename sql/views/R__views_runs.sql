@@ -181,7 +181,7 @@ CREATE OR REPLACE VIEW lease.run_problems AS
          p.remedy::text[], coalesce(p.code, p.problem) COLLATE "C" AS code
     FROM (TABLE attempts UNION ALL TABLE reports UNION ALL TABLE late UNION ALL TABLE doubted UNION ALL TABLE zones
           UNION ALL TABLE refused UNION ALL TABLE overdue) p,
-         LATERAL (SELECT lease.run_choices(p.remedy::text[], p.kind, p.lease, p.job, p.command)) r (choices);
+         LATERAL (SELECT lease.run_choices(p.remedy::text[], p.kind, p.lease, p.job, p.command, p.code)) r (choices);
 COMMENT ON VIEW lease.run_problems IS 'Runs that are failed, unfinished, refused or overdue, periods that are blocked, owed, doubted or changed, and jobs that are unprotected or whose zone is unknown, with advice.';
 
 -- `fences`: of the attempts that may have written the present output, as far as the journal goes back. Those are all

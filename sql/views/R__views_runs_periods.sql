@@ -44,7 +44,7 @@ CREATE OR REPLACE VIEW lease.periods AS
    CROSS JOIN LATERAL jsonb_to_record((SELECT by_lease FROM problem) -> (k.kind || '/' || k.lease))
               AS p (problem text, cause text, command text COLLATE "C", remedy text[], waits_for text, code text)
    CROSS JOIN LATERAL (SELECT coalesce(p.cause, lease.without_finding(r.cause), CASE WHEN k.is_late THEN 'it waits for ' || k.waits_for END),
-                              CASE WHEN p.remedy IS NOT NULL THEN lease.run_choices(p.remedy, k.kind, k.lease, k.job, p.command) END) a (cause, choices)
+                              CASE WHEN p.remedy IS NOT NULL THEN lease.run_choices(p.remedy, k.kind, k.lease, k.job, p.command, p.code) END) a (cause, choices)
     LEFT JOIN LATERAL (SELECT x.holder, x.since, (x.health).progress FROM lease.lease x
                         WHERE h.state <> 'finished' AND x.lease = k.lease AND x.kind = k.kind LIMIT 1) l ON true;
 COMMENT ON VIEW lease.periods IS 'The periods of jobs that have begun or are due, also after their leases were purged.';

@@ -38,6 +38,27 @@ def test_blind_start_over__is_never_offered_a_redo(lane, reasons):
     assert listed(lane) == {"late_rows": ("late_change", ["settled_later", "redo"])}
 
 
+def advised_dismissal(lane, code):
+    choices = lane.value("SELECT choices FROM lease.run_problems WHERE lease = %s AND code = %s", (OLD, code))
+    (words,) = [choice["command"].split() for choice in choices if " dismiss " in choice["command"]]
+    return act("dismiss", code=words[words.index("--finding") + 1])
+
+
+@pytest.mark.parametrize(
+    ("report_code", "finding", "outcome"),
+    [("blocked", "finished_in_copy", "out_of_step"), ("changed", "items_skipped", "dismissed")],
+)
+def test_advised_dismissal__keeps_a_later_finding_listed(lane, report_code, finding, outcome):
+    lane.decide(lane.grant_of(period()).says("finish"))
+    lane.decide(report(code=report_code, why=f"a cause [{finding}]"))
+    dismissal = advised_dismissal(lane, finding)
+    lane.decide(report(code="changed", why=LATE))
+    assert lane.outcomes(dismissal) == outcome
+    assert list(listed(lane)) == ["late_rows"]
+    assert lane.outcomes(advised_dismissal(lane, "late_rows")) == "dismissed"
+    assert listed(lane) == {}
+
+
 @pytest.mark.parametrize(
     ("doubts", "remedy"),
     [('"a [items_skipped]"', ["amounts_right", "redo"]), (f'"a [items_skipped]", "{BLIND}"', ["writes_confirmed"])],

@@ -4,6 +4,7 @@
 #include "coordinator/cli/guard/pins.h"
 #include "coordinator/cli/messages/tally.h"
 #include "coordinator/cli/commands/word_send.h"
+#include "coordinator/report/problems.h"
 #include "coordinator/report/report.h"
 
 #include <string.h>
@@ -172,16 +173,24 @@ static bool compose_one(struct compose *compose, const struct arguments *argumen
             document_set_json(compose->data, action->member, action->value, error));
 }
 
-static enum cli_exit run(struct cli *cli, const struct action *action) {
+/* Returns the name of a given option that is only for many leases, or NULL. */
+static const char *find_filter(const struct arguments *arguments) {
     static const char *const filters[] = {"kind", "state", "prefix", "limit", "dry-run"};
+    for (size_t i = 0; i < sizeof filters / sizeof filters[0]; i++)
+        if (arguments_has(arguments, filters[i]))
+            return filters[i];
+    return NULL;
+}
+
+static enum cli_exit run(struct cli *cli, const struct action *action) {
     if (cli->arguments.word_count == 0 && action->flag != NULL && arguments_has(&cli->arguments, action->flag))
         return cli_fail(cli, CLI_USAGE, "give KIND/JOB/PERIOD", "--%s is for one period of a job", action->flag);
     if (cli->arguments.word_count == 0)
         return run_filter(cli, action);
-    for (size_t i = 0; i < sizeof filters / sizeof filters[0]; i++)
-        if (arguments_has(&cli->arguments, filters[i]))
-            return cli_fail(cli, CLI_USAGE, "give KIND/NAME for one lease, or --kind KIND for many",
-                            "--%s cannot be used with a lease name", filters[i]);
+    const char *filter = find_filter(&cli->arguments);
+    if (filter != NULL)
+        return cli_fail(cli, CLI_USAGE, "give KIND/NAME for one lease, or --kind KIND for many",
+                        "--%s cannot be used with a lease name", filter);
     return word_send_command(cli, action->command, compose_one, action);
 }
 
@@ -202,7 +211,25 @@ static enum cli_exit run_cancel(struct cli *cli) {
             LEASE_COMMAND_CANCEL, "ready,free", {"ready", "free", "held"}, "ready, free or held", NULL, NULL, NULL});
 }
 
+static bool compose_finding(struct compose *compose, const struct arguments *arguments, const void *context,
+                            struct error *error) {
+    const char *code = context;
+    if (finding_type_find(code) == NULL || !document_set_text(compose->data, "what", code))
+        return error_set(error, ERROR_REJECT, "usage", "--finding must be a code that 'leasectl stuck' shows");
+    return word_compose_who(compose, arguments, NULL, error);
+}
+
+static enum cli_exit dismiss_finding(struct cli *cli, const char *code) {
+    const struct arguments *arguments = &cli->arguments;
+    if (arguments->word_count == 0 || find_filter(arguments) != NULL || arguments_has(arguments, "doubts"))
+        return cli_fail(cli, CLI_USAGE, "give KIND/JOB/PERIOD, without a filter or --doubts",
+                        "--finding is for one period of a job");
+    return word_send_command(cli, LEASE_COMMAND_DISMISS, compose_finding, code);
+}
+
 static enum cli_exit run_dismiss(struct cli *cli) {
+    if (arguments_has(&cli->arguments, "finding"))
+        return dismiss_finding(cli, arguments_text(&cli->arguments, "finding"));
     return run(cli, &(struct action){LEASE_COMMAND_DISMISS,
                                      "dead,failed",
                                      {"dead", "failed", "free"},
@@ -281,6 +308,7 @@ const struct cli_command command_dismiss = {
         (const struct argument_option[]){
             OPTIONS,
             {"doubts", 0, NULL, "confirm that a sealed period's amounts are right, so that it can be released"},
+            {"finding", 0, "CODE", "dismiss only this finding of a period, and keep its others listed"},
             {0}},
     .words_most = 1,
     .run = run_dismiss,

@@ -1,7 +1,7 @@
 -- $1 kind or NULL, $2 limit. Problems first. A refused start or an owed period may have no lease.
 -- The limit takes each job's first rows before any job's later ones, so that no backlog hides another job.
 WITH problem AS MATERIALIZED (
-  SELECT DISTINCT ON (kind, lease) kind, lease, job, problem, since, cause, command, remedy, waits_for FROM lease.run_problems
+  SELECT DISTINCT ON (kind, lease) kind, lease, job, problem, since, cause, command, remedy, waits_for, code FROM lease.run_problems
    WHERE problem IN ('unfinished', 'blocked', 'owed', 'doubted', 'late_change', 'unprotected', 'unknown_zone') ORDER BY kind, lease, problem, code),
 known AS (
   SELECT kind, lease, coalesce(j.job, r.job, c.job, CASE WHEN p.problem <> 'unfinished' THEN p.job END) AS job,
@@ -9,7 +9,7 @@ known AS (
               WHEN r.cause IS NOT NULL THEN 'refused'
               ELSE coalesce(p.problem, CASE WHEN c.job IS NOT NULL THEN held_up.problem END, 'ok') END AS health,
          lease = coalesce(j.job, c.job) OR p.problem = 'unprotected' AS is_job, coalesce(j.succeeded_at, c.succeeded_at) AS succeeded_at,
-         j.expect_every_ms, j.due_at, j.failures, j.failed_at, j.progress, j.code, r.cause AS refusal, p.cause, p.command,
+         j.expect_every_ms, j.due_at, j.failures, j.failed_at, j.progress, j.code, r.cause AS refusal, p.cause, p.command, p.code AS finding,
          CASE WHEN p.problem <> 'unknown_zone' THEN p.since END AS since,   -- which no dismissal ends
          CASE WHEN p.problem <> 'unfinished' THEN p.remedy END AS remedy, p.waits_for, j.is_overdue IS TRUE AS is_overdue,
          (j.failures > 0 OR r.cause IS NOT NULL OR p.problem IS NOT NULL) IS TRUE AS has_problem
@@ -47,7 +47,7 @@ SELECT kind || '/' || lease,
   LEFT JOIN LATERAL (SELECT x.state, x.state = 'free' AND x.claim_id IS NOT NULL AS has_expired FROM lease.leases AS x
                       WHERE x.kind = s.kind AND x.lease = s.lease LIMIT 1) AS l ON true
  CROSS JOIN LATERAL (
-       SELECT CASE WHEN remedy IS NOT NULL THEN lease.run_choices(remedy, kind, lease, job, command) END,
+       SELECT CASE WHEN remedy IS NOT NULL THEN lease.run_choices(remedy, kind, lease, job, command, finding) END,
               CASE WHEN failures > 0 AND l.has_expired THEN 'the lease expired'
                    WHEN failures > 0 THEN (SELECT x.error FROM lease.errors AS x WHERE x.lease = s.lease AND x.kind = s.kind
                                             ORDER BY x.number DESC LIMIT 1) END OFFSET 0) AS a (choices, error)

@@ -85,7 +85,8 @@ BEGIN
       WHEN v_usual = 'granted'   THEN lease.decide_begin(l, c)
       WHEN v_usual = 'cancelled' THEN lease.decide_cancel(l, c, k, v_at)
       WHEN v_usual = 'retried'   THEN lease.decide_retry(l, c, k, v_at)
-      WHEN c.code IS NOT NULL AND c.command = 'dismiss' THEN lease.decide_doubts(l, c)
+      WHEN c.code IS NOT NULL AND c.command = 'dismiss'
+        THEN CASE c.code WHEN 'doubts' THEN lease.decide_doubts(l, c) ELSE lease.decide_finding(l, c) END
       WHEN c.command IN ('dismiss', 'retire') THEN lease.decide_dismiss(l, c, k, v_usual, v_at)
       ELSE lease.refuse(l, c, v_usual, v_at)
     END;

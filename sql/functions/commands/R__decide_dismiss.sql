@@ -53,4 +53,30 @@ BEGIN
 END
 $$;
 
+-- A dismiss of one finding of a period. Its other findings stay listed, because the operator may not have seen them.
+-- Outcomes in order: out_of_step, unless the period has that finding; dismissed. Locks: the period's report.
+CREATE OR REPLACE FUNCTION lease.decide_finding(l lease.lease, c lease.input) RETURNS lease.decision
+LANGUAGE plpgsql AS $$
+DECLARE
+  r lease.result := lease.unapplied(l, c, 'out_of_step');
+  v_causes text[];
+  v_kept text[];
+BEGIN
+  r.holder := NULL;
+  SELECT x.other_causes || x.cause INTO v_causes FROM lease.period_report x WHERE x.lease = l.lease AND x.kind = l.kind FOR UPDATE;
+  v_kept := ARRAY(SELECT cause FROM unnest(v_causes) cause WHERE lease.finding_in(cause) IS DISTINCT FROM c.code);
+  IF v_causes IS NULL OR v_kept = v_causes THEN
+    RETURN (l, r);
+  ELSIF v_kept = '{}' THEN
+    DELETE FROM lease.period_report x WHERE x.lease = l.lease AND x.kind = l.kind;
+  ELSE
+    UPDATE lease.period_report x SET cause = v_kept[cardinality(v_kept)], other_causes = trim_array(v_kept, 1)
+     WHERE x.lease = l.lease AND x.kind = l.kind;
+  END IF;
+  r.outcome := 'dismissed';
+  r.payload := lease.operator_of(c);
+  RETURN (l, r);
+END
+$$;
+
 RESET ROLE;

@@ -121,7 +121,9 @@ BEGIN
     other_causes = ARRAY(SELECT o FROM unnest(x.other_causes || x.cause) o
                           WHERE x.code = c.code AND c.code IN ('changed', 'unprotected') AND o IS NOT NULL
                             AND lease.finding_in(o) IS DISTINCT FROM v_finding),
-    since = CASE WHEN v_patience IS NOT NULL AND x.late_at IS NULL THEN p_at ELSE x.since END,
+    since = CASE WHEN v_patience IS NOT NULL AND x.late_at IS NULL THEN p_at
+                 WHEN c.code = 'changed' AND x.code <> c.code THEN p_at
+                 ELSE x.since END,
     late_at = CASE WHEN x.late_at IS NULL THEN p_at ELSE x.since END + v_patience
    WHERE (x.code, c.code, p_state) IS DISTINCT FROM ('changed', 'blocked', 'finished');   -- a copy's call must not hide that
 END

@@ -1,9 +1,9 @@
 SET LOCAL ROLE lease_owner;
 
 -- The choices of a row of lease.run_problems, whose `remedy` names them in order. Reports call it only for the rows that
--- they show. findings/choices.toml has the texts.
-CREATE OR REPLACE FUNCTION lease.run_choices(p_remedy text[], p_kind text, p_lease text, p_job text, p_command text) RETURNS jsonb
-LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+-- they show. findings/choices.toml has the texts. p_code is the row's code, which a dismissal names if it is a finding's.
+CREATE OR REPLACE FUNCTION lease.run_choices(p_remedy text[], p_kind text, p_lease text, p_job text, p_command text, p_code text)
+RETURNS jsonb LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   v_run constant text := lease.shell_word(p_kind || '/' || p_lease);
   v_job constant text := lease.shell_word(p_kind || '/' || coalesce(p_job, p_lease));
@@ -26,7 +26,8 @@ BEGIN
     SELECT jsonb_agg(lease.choice(concat(c.condition, w.warning),
                                   format(c.command, v_run, v_job, p_command, '--actor NAME --reason TEXT',
                                          lease.shell_word(p_kind || '/' || v_redone_job || v_period),
-                                         ' --despite ' || lease.shell_word(v_followers)),
+                                         ' --despite ' || lease.shell_word(v_followers),
+                                         ' --finding ' || nullif(p_code, 'late_change')),
                                   c.destroys) -> 0
                      ORDER BY array_position(p_remedy, c.name))
       FROM lease.choice_types c
@@ -36,6 +37,12 @@ BEGIN
             WHERE c.command LIKE 'leasectl start-over %' AND v_followers <> p_job) w (warning) ON true
      WHERE c.name = ANY (p_remedy));
 END
+$$;
+
+-- The same for a row that has no finding. Released versions of leasectl call this for every row.
+CREATE OR REPLACE FUNCTION lease.run_choices(p_remedy text[], p_kind text, p_lease text, p_job text, p_command text) RETURNS jsonb
+LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+  SELECT lease.run_choices(p_remedy, p_kind, p_lease, p_job, p_command, NULL)
 $$;
 
 -- The code with which a client's message ends, if the catalogue has it.
@@ -67,5 +74,6 @@ BEGIN
 END
 $$;
 
-GRANT EXECUTE ON FUNCTION lease.run_choices, lease.finding_in, lease.without_finding, lease.remedy_of TO lease_coordinator, lease_reader;
+GRANT EXECUTE ON FUNCTION lease.run_choices(text[], text, text, text, text), lease.run_choices(text[], text, text, text, text, text),
+  lease.finding_in, lease.without_finding, lease.remedy_of TO lease_coordinator, lease_reader;
 RESET ROLE;

@@ -17,6 +17,7 @@ HOLES = {
     "earlier_run": "settlement/compute/2026-06",
     "job": "settlement/pay",
     "despite": " --despite send",
+    "finding": " --finding late_rows",
     "who": "--actor NAME --reason TEXT",
     "safe_command": "leasectl jobs",
 }
