@@ -22,6 +22,7 @@ CREATE TABLE lease.kind_setup (
   database    text COLLATE "C" NOT NULL,
   declared    jsonb NOT NULL,
   replaced    jsonb NOT NULL,
+  added_at    timestamptz NOT NULL DEFAULT statement_timestamp(),
   PRIMARY KEY (kind, application)
 );
 COMMENT ON TABLE lease.kind_setup IS 'The columns of lease.kind that a set-up file has declared, and the values that those have replaced.';

@@ -51,6 +51,10 @@ CREATE OR REPLACE VIEW lease.outbox_problems AS
           OR k.kind IN (SELECT h.result #>> '{transfers,kind}' FROM lease.period_history h
                          WHERE h.result ? 'transfers' AND h.changed_at > statement_timestamp() - interval '7 days'
                            AND h.changed_at < statement_timestamp() - interval '1 minute'))
+     AND NOT EXISTS (   -- A running forwarder needs a moment to notice a kind that its file has gained.
+           SELECT FROM lease.kind_setup added JOIN lease.kind_setup older USING (application, database)
+                  JOIN live x ON x.kind = older.kind AND x.is_allowed
+            WHERE added.kind = k.kind AND added.added_at > statement_timestamp() - interval '1 minute')
      AND EXISTS (SELECT FROM lease.heartbeat h WHERE h.at > statement_timestamp() - interval '30 seconds')
      AND NOT EXISTS (SELECT FROM lease.outage o WHERE o.until > statement_timestamp() - interval '30 seconds'
                                                   AND o.until - o.since > interval '30 seconds')

@@ -19,5 +19,5 @@ SELECT 'relay', 'warning', 'decisions have been unpublished for more than 10 s',
 UNION ALL
 SELECT 'guard', 'warning', format('%s: %s%s', f.table_name, f.finding, CASE WHEN f.stops_starts THEN '; no run can cover its rows' ELSE '' END), f.remedy FROM lease.guard_findings f
 UNION ALL
-SELECT 'guard', 'ok', CASE count(*) WHEN 0 THEN 'none in this database; --app-database checks those of an application' ELSE format('%s guarded tables, all intact', count(*)) END, NULL
+SELECT 'guard', 'ok', CASE count(*) WHEN 0 THEN 'no table of the coordinator''s own database is guarded' ELSE format('%s guarded tables, all intact', count(*)) END, NULL
   FROM lease.guarded_tables HAVING NOT EXISTS (SELECT FROM lease.guard_findings)

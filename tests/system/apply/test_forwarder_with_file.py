@@ -23,6 +23,20 @@ def test_forwarder__is_missed_until_it_runs_and_tells_of_refused_rows(place, sho
     eventually(lambda: shop.files in listed(place, "outbox_refused"), 60)
 
 
+def test_new_queue__is_missed_only_a_minute_after_the_forwarder_could_know_it(place, shop):
+    shop.set_up(place)
+    eventually(lambda: shop.files in listed(place, "no_forwarder"), 60)
+    forwarder = shop.user.forwarder(place, app_setup=shop.file)
+    eventually(lambda: shop.files not in listed(place, "no_forwarder"), 60)
+    forwarder.kill()
+    mail = f"mail-{shop.name}"
+    shop.edit("[files ", f"[kind {mail}]\nmode = pool\noutbox = true\n\n[files ")
+    shop.apply(place).check(YES)
+    assert mail not in listed(place, "no_forwarder")
+    place.database.query("UPDATE lease.kind_setup SET added_at = added_at - interval '1 minute'")
+    assert mail in listed(place, "no_forwarder")
+
+
 def test_forwarder__purges_only_effects_below_the_floor_and_past_their_time(place, shop):
     shop.set_up(place)
     table = "leasehold_effect" if shop.is_mysql else "lease_gate.effect"

@@ -27,7 +27,8 @@ BEGIN
      AND (m.relation = ANY (p_children || p_references) OR m.relation IN (SELECT k.relation FROM unnest(p_links) k)
           OR EXISTS (SELECT FROM unnest(p_reads) r WHERE r.relation = m.relation AND NOT r.columns <@ lease.watched_columns(m)));
   PERFORM lease.attach_members(v_key, p_children, p_references, p_links, p_reads);
-  SELECT string_agg(DISTINCT m.table_name, ', ') INTO v_widened FROM lease.guard_member m
+  SELECT string_agg(DISTINCT concat(m.table_name, ' (' || array_to_string(m.columns, ', ') || ')'), ', ') INTO v_widened
+    FROM lease.guard_member m
    WHERE m.type = v_key AND NOT EXISTS (SELECT FROM unnest(v_before) b WHERE b.no = m.no AND b.columns IS NOT DISTINCT FROM m.columns);
 
   IF p_compares THEN

@@ -12,3 +12,5 @@ SELECT 'worker_absent', 'no worker holds or claims its items' FROM lease.kinds k
  WHERE k.kind = $1::text
    AND NOT EXISTS (SELECT FROM lease.workers w
                     WHERE w.kind = k.kind AND (w.held > 0 OR w.credit > 0 OR w.seen_at > statement_timestamp() - interval '10 seconds'))
+   AND NOT EXISTS (SELECT FROM lease.stalls s   -- The problem no_worker says it already.
+                    WHERE s.problem = 'no_worker' AND s.subject = k.kind AND s.since < statement_timestamp() - interval '1 minute')
