@@ -97,11 +97,6 @@ static const struct error_row *error_find(rd_kafka_resp_err_t code) {
     return NULL;
 }
 
-enum error_kind kafka_error_kind(rd_kafka_resp_err_t code) {
-    const struct error_row *row = error_find(code);
-    return row ? row->kind : ERROR_FATAL;
-}
-
 bool kafka_error_set(struct error *error, rd_kafka_resp_err_t code, const char *what, const char *detail) {
     const struct error_row *row = error_find(code);
     const char *text = detail && *detail ? detail : rd_kafka_err2str(code);

@@ -94,7 +94,6 @@ bool kafka_client_explain(const struct kafka_client *client, struct error *error
 void kafka_error_name_acl(struct error *error, const char *operation, const char *topic);
 /* The same from an error object, which it frees. */
 bool kafka_error_take(struct error *error, rd_kafka_error_t *failure, const char *what);
-enum error_kind kafka_error_kind(rd_kafka_resp_err_t code);
 
 /* A view's header array, used again for message after message. */
 struct kafka_view {

@@ -265,10 +265,6 @@ int kafka_producer_poll(struct kafka_producer *producer, int timeout_ms) {
     return producer->reports;
 }
 
-void kafka_producer_wake(struct kafka_producer *producer) {
-    rd_kafka_queue_yield(producer->queue);
-}
-
 void kafka_producer_set_wake_fd(struct kafka_producer *producer, int event_fd) {
     static const uint64_t one = 1;
     rd_kafka_queue_io_event_enable(producer->queue, event_fd, &one, sizeof one);

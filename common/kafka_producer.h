@@ -63,8 +63,6 @@ bool kafka_producer_send(struct kafka_producer *producer, const struct kafka_rec
 
 /* Serves delivery reports; returns how many came. A wait returns at the first ones. */
 int kafka_producer_poll(struct kafka_producer *producer, int timeout_ms);
-/* Makes a poll that waits return at once. Any thread. */
-void kafka_producer_wake(struct kafka_producer *producer);
 
 /* Writes to this event descriptor (eventfd, non-blocking) when delivery reports wait after none did. */
 void kafka_producer_set_wake_fd(struct kafka_producer *producer, int event_fd);

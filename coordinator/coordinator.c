@@ -134,10 +134,6 @@ void coordinator_stop(struct coordinator *coordinator) {
     (void)written; /* full means that it is told already */
 }
 
-uint16_t coordinator_http_port(struct coordinator *coordinator) {
-    return coordinator->status != NULL ? status_port(coordinator->status) : 0;
-}
-
 struct coordinator *coordinator_new(const struct options *options) {
     struct coordinator *coordinator = memory_alloc(sizeof *coordinator);
     struct buf group = BUF_INIT;

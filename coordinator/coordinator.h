@@ -21,9 +21,6 @@ int coordinator_run(struct coordinator *coordinator);
 /* Asks it to drain and end. Any thread, any number of times, also before it runs. */
 void coordinator_stop(struct coordinator *coordinator);
 
-/* 0 until the status page is served. */
-uint16_t coordinator_http_port(struct coordinator *coordinator);
-
 /* Which exit status an error asks for. */
 int coordinator_exit_status(const struct error *error);
 

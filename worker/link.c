@@ -89,7 +89,7 @@ struct link {
     struct backoff producer_backoff, reader_backoff;
     int64_t producer_at_us, reader_at_us, tidy_at_us; /* not before */
     bool has_runs;
-    uint64_t number, reconnected, dropped;
+    uint64_t number, reconnected;
     bool is_telling; /* an outage has been told of */
 };
 
@@ -302,10 +302,6 @@ void link_free(struct link *link) {
 
 const char *link_holder(const struct link *link) {
     return link->holder;
-}
-
-const char *link_kind(const struct link *link) {
-    return link->kind;
 }
 
 void link_say(const struct link *link, enum lease_log_level level, const char *format, ...) {
@@ -532,14 +528,12 @@ static int64_t number_in(const struct message_header *header) {
     return number;
 }
 
-static bool is_new(struct link *link, struct place *place, const struct message *message) {
+static bool is_new(struct place *place, const struct message *message) {
     if (find_header(message, HEADER_MARK))
         return false;
     int64_t number = number_in(find_header(message, HEADER_NUMBER));
-    if (number <= place->number) { /* also what has none */
-        link->dropped++;
+    if (number <= place->number) /* also what has none */
         return false;
-    }
     place->number = number;
     return true;
 }
@@ -557,7 +551,7 @@ static enum link_got take_message(struct link *link, const struct message *messa
     link->is_settling = false;
     place->is_fixed = true;
     place->next = message->offset + 1;
-    if (!is_new(link, place, message) || (is_grants && !is_for_holder(link, message)))
+    if (!is_new(place, message) || (is_grants && !is_for_holder(link, message)))
         return LINK_OTHER;
     return is_grants ? LINK_GRANT : LINK_RESULT;
 }
@@ -715,8 +709,4 @@ void link_flush(struct link *link, int wait_ms) {
 
 uint64_t link_reconnected(const struct link *link) {
     return link->reconnected;
-}
-
-uint64_t link_dropped(const struct link *link) {
-    return link->dropped;
 }

@@ -31,7 +31,6 @@ bool link_new(const struct lease_connection *connection, const char *kind, const
 void link_free(struct link *link); /* NULL allowed */
 
 const char *link_holder(const struct link *link);
-const char *link_kind(const struct link *link);
 
 /* One line to the connection's log. */
 void link_say(const struct link *link, enum lease_log_level level, const char *format, ...)
@@ -79,8 +78,7 @@ void link_on_delivery(struct link *link, link_delivered_fn *delivered, void *con
 /* Waits until all is delivered, wait_ms at most. */
 void link_flush(struct link *link, int wait_ms);
 
-/* Kafka clients made anew so far; records that were dropped. */
+/* Kafka clients made anew so far. */
 uint64_t link_reconnected(const struct link *link);
-uint64_t link_dropped(const struct link *link);
 
 #endif
