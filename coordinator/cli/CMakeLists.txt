@@ -1,7 +1,8 @@
 # leasectl: the operator's command. What `migrate` applies comes with the core.
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
+lease_embed(embedded_cli_queries ${CMAKE_CURRENT_SOURCE_DIR} *.sql)
 
-add_executable(leasectl ${sources})
+add_executable(leasectl ${sources} ${CMAKE_CURRENT_BINARY_DIR}/embedded_cli_queries.c)
 target_link_libraries(leasectl PRIVATE lease_report lease_compose lease_coordinator_core lease_worker_core m) # witness, options, migration
 require_libraries(LEASE_MARIADB "libmariadb>=3.3")
 require_libraries(LEASE_UTF8PROC libutf8proc)

@@ -2,7 +2,7 @@
 #include "coordinator/cli/listing.h"
 
 #include "common/rfc3339.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 #include "coordinator/report/text.h"
 
 #include <string.h>
@@ -19,7 +19,7 @@ static bool times_begin(struct listing_times *times, const struct cli *cli, stru
     *times = (struct listing_times){.is_relative = cli->has_relative_times && output_is_table(cli->format)};
     if (!times->is_relative)
         return true;
-    bool is_ok = db_query(db, NULL, embedded_query("now"), NULL, &now, error);
+    bool is_ok = db_query(db, NULL, cli_query("now"), NULL, &now, error);
     times->now_us = is_ok ? db_timestamptz(now, 0, 0) : 0;
     db_result_free(now);
     return is_ok;

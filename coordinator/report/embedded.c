@@ -5,11 +5,15 @@
 #include <stdbool.h>
 #include <string.h>
 
-const char *embedded_query(const char *name) {
+const char *embedded_find_query(const struct embedded_file *files, size_t count, const char *name) {
     size_t size = strlen(name);
-    for (size_t i = 0; i < embedded_queries_count; i++)
-        if (strncmp(embedded_queries[i].name, name, size) == 0 && strcmp(embedded_queries[i].name + size, ".sql") == 0)
-            return embedded_queries[i].text;
+    for (size_t i = 0; i < count; i++)
+        if (strncmp(files[i].name, name, size) == 0 && strcmp(files[i].name + size, ".sql") == 0)
+            return files[i].text;
     assert(false && "no such query");
     return "";
+}
+
+const char *embedded_query(const char *name) {
+    return embedded_find_query(embedded_queries, embedded_queries_count, name);
 }

@@ -18,6 +18,12 @@ extern const struct embedded_file embedded_standalone[]; /* only in leasectl: th
 extern const struct embedded_file embedded_queries[];
 extern const size_t embedded_queries_count;
 
+extern const struct embedded_file embedded_cli_queries[]; /* only in leasectl; see cli_query.h */
+extern const size_t embedded_cli_queries_count;
+
+/* The text of <name>.sql among the files; a missing one is a bug. */
+const char *embedded_find_query(const struct embedded_file *files, size_t count, const char *name);
+
 /* The text of coordinator/report/queries/<name>.sql; a missing one is a bug. */
 const char *embedded_query(const char *name);
 

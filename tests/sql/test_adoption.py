@@ -6,7 +6,7 @@ import re
 
 from rules import start
 
-ISSUED = pathlib.Path(__file__).resolve().parents[2] / "coordinator/report/queries/apply/issued.sql"
+ISSUED = pathlib.Path(__file__).resolve().parents[2] / "coordinator/cli/apply/queries/issued.sql"
 
 
 def adopt(lane, database, fence, generations="{}"):

@@ -281,7 +281,7 @@ def sql_files(folder=os.path.join(ROOT, "sql")):
 def install(database):
     """Applies sql/ to a new database, file by file, each in a transaction."""
     connection = psycopg2.connect(database.conninfo)
-    for path in [os.path.join(ROOT, "coordinator/report/queries/history_create.sql"), *sql_files()]:
+    for path in [os.path.join(ROOT, "coordinator/cli/setup/queries/history_create.sql"), *sql_files()]:
         with open(path, encoding="utf-8") as file, connection.cursor() as cursor:
             cursor.execute(file.read())
         connection.commit()

@@ -3,7 +3,7 @@
 
 #include "common/json_text.h"
 #include "coordinator/compose/document.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -72,7 +72,7 @@ static void keep_part(void *context, const struct app_row *row) {
 bool app_job_read(struct app_db *db, const char *run, struct app_job *ret_job, struct error *error) {
     *ret_job = (struct app_job){0};
     ret_job->has_table =
-        app_job_query(db, embedded_query("job_record"), &run, 1, &(struct app_reader){keep_part, ret_job}, error);
+        app_job_query(db, cli_query("appdb/job_record"), &run, 1, &(struct app_reader){keep_part, ret_job}, error);
     if (ret_job->row_count > 0)
         buf_append_byte(&ret_job->json, ']');
     if (!ret_job->has_table && strcmp(error->code, "42501") == 0) /* MySQL also says so if the table does not exist */
@@ -89,11 +89,11 @@ void app_job_release(struct app_job *job) {
 bool app_job_delete(struct app_db *db, const char *run, int64_t fence, struct error *error) {
     char number[24];
     snprintf(number, sizeof number, "%" PRId64, fence);
-    return app_job_query(db, embedded_query("job_delete"), (const char *const[]){run, number}, 2, NULL, error);
+    return app_job_query(db, cli_query("appdb/job_delete"), (const char *const[]){run, number}, 2, NULL, error);
 }
 
 bool app_job_mark_mixed(struct app_db *db, const char *run, bool has_record, int64_t fence, struct error *error) {
-    const char *sql = embedded_query(has_record ? "job_mark" : "job_insert_mark");
+    const char *sql = cli_query(has_record ? "appdb/job_mark" : "appdb/job_insert_mark");
     char number[24];
     snprintf(number, sizeof number, "%" PRId64, fence);
     return app_job_query(db, sql, (const char *const[]){run, number}, 2, NULL, error);
@@ -147,7 +147,7 @@ bool app_job_find_followers(struct app_db *db, const char *run, app_job_fn *on_j
     append_literally(&pattern, run, search.kind_size);
     buf_append_byte(&pattern, '%');
     append_literally(&pattern, search.period, strlen(search.period));
-    bool is_ok = app_job_query(db, embedded_query("job_followers"), (const char *const[]){buf_text(&pattern)}, 1,
+    bool is_ok = app_job_query(db, cli_query("appdb/job_followers"), (const char *const[]){buf_text(&pattern)}, 1,
                                &(struct app_reader){keep_follower, &search}, error);
     buf_release(&pattern);
     return is_ok;
@@ -175,7 +175,7 @@ bool app_job_find_later(struct app_db *db, const char *run, app_period_fn *on_pe
     struct buf pattern = BUF_INIT;
     append_literally(&pattern, run, later.prefix_size);
     buf_append_byte(&pattern, '%');
-    bool is_ok = app_job_query(db, embedded_query("job_later_periods"), (const char *const[]){buf_text(&pattern), run},
+    bool is_ok = app_job_query(db, cli_query("appdb/job_later_periods"), (const char *const[]){buf_text(&pattern), run},
                                2, &(struct app_reader){keep_later, &later}, error);
     buf_release(&pattern);
     return is_ok;

@@ -4,7 +4,7 @@
 #include "common/json_text.h"
 #include "common/log.h"
 #include "coordinator/cli/appdb/app_job.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <jansson.h>
 #include <stdlib.h>
@@ -30,7 +30,7 @@ static bool split(const char *reference, struct buf *run, const char **ret_payee
 static bool query_any_age(struct app_db *db, const char *name, const char *const *parameters, size_t count,
                           size_t older_count, const struct app_reader *reader, struct error *error) {
     struct buf sql = BUF_INIT;
-    const char *at = embedded_query(name);
+    const char *at = cli_query(name);
     for (const char *part; (part = strstr(at, NEWER)) != NULL; at += strlen("*/")) {
         buf_append(&sql, at, (size_t)(part - at));
         part += strlen(NEWER);
@@ -42,7 +42,7 @@ static bool query_any_age(struct app_db *db, const char *name, const char *const
     buf_release(&sql);
     if (is_ok || (strcmp(error->code, "42703") != 0 && strcmp(error->code, "42S22") != 0))
         return is_ok;
-    for (at = embedded_query(name); strstr(at, NEWER) != NULL; at = strstr(at, "*/") + strlen("*/"))
+    for (at = cli_query(name); strstr(at, NEWER) != NULL; at = strstr(at, "*/") + strlen("*/"))
         buf_append(&sql, at, (size_t)(strstr(at, NEWER) - at));
     buf_append_text(&sql, at);
     is_ok = app_job_query(db, buf_text(&sql), parameters, older_count, reader, error);
@@ -66,7 +66,7 @@ bool transfer_record_read(struct app_db *db, const char *reference, struct trans
     const char *payee = NULL;
     transfer_record_release(record);
     bool is_ok = split(reference, &run, &payee, error) &&
-                 query_any_age(db, "transfer_read", (const char *const[]){buf_text(&run), payee}, 2, 2,
+                 query_any_age(db, "appdb/transfer_read", (const char *const[]){buf_text(&run), payee}, 2, 2,
                                &(struct app_reader){keep_row, record}, error);
     buf_release(&run);
     return is_ok;
@@ -138,7 +138,7 @@ bool transfer_record_list(struct app_db *db, const char *kind, const char *lease
         const char *sealed = strchr(ret_prefix->data, '/') + 1;
         buf_reset(&run);
         buf_append(&run, sealed, strlen(sealed) - 1);
-        is_ok = app_job_query(db, embedded_query("transfer_list"),
+        is_ok = app_job_query(db, cli_query("appdb/transfer_list"),
                               (const char *const[]){buf_text(&run), state != NULL ? state : ""}, 2, reader, error);
     }
     buf_release(&run);
@@ -153,7 +153,7 @@ bool transfer_record_resolve(struct app_db *db, const char *reference, const str
     const char *const values[] = {buf_text(&run),           payee,          answer->state,
                                   answer->receipt,          answer->who,    answer->amount,
                                   buf_text(&record->state), answer->verdict};
-    is_ok = is_ok && query_any_age(db, "transfer_resolve", values, 8, 7, NULL, error);
+    is_ok = is_ok && query_any_age(db, "appdb/transfer_resolve", values, 8, 7, NULL, error);
     buf_release(&run);
     return is_ok;
 }
@@ -161,10 +161,10 @@ bool transfer_record_resolve(struct app_db *db, const char *reference, const str
 bool transfer_record_end_dispute(struct app_db *db, const char *reference, bool is_returned, const char *who,
                                  struct error *error) {
     struct buf run = BUF_INIT;
-    const char *payee = NULL, *name = is_returned ? "transfer_dispute_returned" : "transfer_dispute_sent";
+    const char *payee = NULL, *name = is_returned ? "appdb/transfer_dispute_returned" : "appdb/transfer_dispute_sent";
     bool is_ok =
         split(reference, &run, &payee, error) &&
-        app_job_query(db, embedded_query(name), (const char *const[]){buf_text(&run), payee, who}, 3, NULL, error);
+        app_job_query(db, cli_query(name), (const char *const[]){buf_text(&run), payee, who}, 3, NULL, error);
     buf_release(&run);
     return is_ok;
 }
@@ -175,7 +175,7 @@ bool transfer_record_pay(struct app_db *db, const char *reference, const struct 
     const char *payee = NULL;
     bool is_new = record->state.size == 0;
     bool is_ok = split(reference, &run, &payee, error) &&
-                 query_any_age(db, is_new ? "transfer_paid_new" : "transfer_paid",
+                 query_any_age(db, is_new ? "appdb/transfer_paid_new" : "appdb/transfer_paid",
                                (const char *const[]){buf_text(&run), payee, buf_text(&record->due), receipt, who,
                                                      is_new ? currency : buf_text(&record->state)},
                                6, is_new ? 5 : 6, NULL, error);
@@ -197,9 +197,9 @@ bool transfer_record_add_notice(struct app_db *db, const struct transfer_notice 
     const char *const values[] = {buf_text(&run), payee,       notice->payment, notice->receipt,
                                   notice->reason, notice->who, notice->sequel};
     is_ok = is_ok &&
-            app_job_query(db, embedded_query(is_mysql ? "transfer_notice_mysql" : "transfer_notice"), values, 7, NULL,
+            app_job_query(db, cli_query(is_mysql ? "appdb/transfer_notice_mysql" : "appdb/transfer_notice"), values, 7, NULL,
                           error) &&
-            app_job_query(db, embedded_query("transfer_noticed"), values, 2, NULL, error);
+            app_job_query(db, cli_query("appdb/transfer_noticed"), values, 2, NULL, error);
     buf_release(&run);
     return is_ok;
 }
@@ -220,7 +220,7 @@ static bool require_due(struct app_db *db, const char *reference, const struct t
     const char *payee = NULL;
     bool is_ok = record->due.size > 0 ||
                  (split(reference, &run, &payee, error) &&
-                  app_job_query(db, embedded_query("transfer_due_nothing"),
+                  app_job_query(db, cli_query("appdb/transfer_due_nothing"),
                                 (const char *const[]){buf_text(&run), payee, buf_text(&record->seal)}, 3, NULL, error));
     buf_release(&run);
     return is_ok;
@@ -244,7 +244,7 @@ bool transfer_record_enqueue(struct app_db *db, const char *kind, const char *re
 static bool require_table(struct app_db *db, const char *name, const char *query, struct error *error) {
     struct buf look = BUF_INIT, create = BUF_INIT;
     buf_appendf(&look, "SELECT 1 FROM %s LIMIT 0", name);
-    buf_appendf(&create, "%s%s", embedded_query(query),
+    buf_appendf(&create, "%s%s", cli_query(query),
                 app_db_dialect(db) == APP_MYSQL ? "ENGINE = InnoDB COLLATE = utf8mb4_bin" : "");
     bool is_ok = app_job_query(db, buf_text(&look), NULL, 0, NULL, error) ||
                  (strcmp(error->code, "42P01") == 0 && app_job_query(db, buf_text(&create), NULL, 0, NULL, error));
@@ -254,8 +254,8 @@ static bool require_table(struct app_db *db, const char *name, const char *query
 }
 
 bool transfer_record_require_tables(struct app_db *db, struct error *error) {
-    return require_table(db, "leasehold_transfer", "transfer_table", error) &&
-           require_table(db, "leasehold_due", "due_table", error);
+    return require_table(db, "leasehold_transfer", "appdb/transfer_table", error) &&
+           require_table(db, "leasehold_due", "appdb/due_table", error);
 }
 
 bool transfer_record_append_row(const char *reference, const struct transfer_record *record, const char *sends,
@@ -283,7 +283,7 @@ bool transfer_record_append_row(const char *reference, const struct transfer_rec
 }
 
 bool transfer_record_write_rows(struct app_db *db, struct buf *rows, struct error *error) {
-    const char *name = app_db_dialect(db) == APP_MYSQL ? "transfer_mark_mysql" : "transfer_mark";
+    const char *name = app_db_dialect(db) == APP_MYSQL ? "appdb/transfer_mark_mysql" : "appdb/transfer_mark";
     if (rows->size == 0)
         return true;
     buf_append_byte(rows, ']');
@@ -294,15 +294,15 @@ bool transfer_record_doubt_all(struct app_db *db, int64_t since_us, struct error
     const char *const values[] = {
         TRANSFER_SENDS_MAX, "a restore has lost its record, and an earlier installation may have sent or stopped it",
         LOG_N(since_us / 1000000)};
-    return app_job_query(db, embedded_query("transfer_add_records"), NULL, 0, NULL, error) &&
-           query_any_age(db, "transfer_doubt_recorded", values, 3, 2, NULL, error);
+    return app_job_query(db, cli_query("appdb/transfer_add_records"), NULL, 0, NULL, error) &&
+           query_any_age(db, "appdb/transfer_doubt_recorded", values, 3, 2, NULL, error);
 }
 
 bool transfer_record_keep_stops(struct app_db *db, struct error *error) {
-    const char *stops = app_db_dialect(db) == APP_MYSQL ? "transfer_keep_stops_mysql" : "transfer_keep_stops";
+    const char *stops = app_db_dialect(db) == APP_MYSQL ? "appdb/transfer_keep_stops_mysql" : "appdb/transfer_keep_stops";
     const char *detail = "it may have been stopped before Leasehold was installed anew", *sends = TRANSFER_SENDS_MAX;
-    bool is_ok = app_job_query(db, embedded_query("transfer_add_records"), NULL, 0, NULL, error) &&
-                 app_job_query(db, embedded_query(stops), &detail, 1, NULL, error) &&
-                 app_job_query(db, embedded_query("transfer_keep_refusals"), &sends, 1, NULL, error);
+    bool is_ok = app_job_query(db, cli_query("appdb/transfer_add_records"), NULL, 0, NULL, error) &&
+                 app_job_query(db, cli_query(stops), &detail, 1, NULL, error) &&
+                 app_job_query(db, cli_query("appdb/transfer_keep_refusals"), &sends, 1, NULL, error);
     return is_ok || strcmp(error->code, "42P01") == 0; /* The application sends no transfers. */
 }

@@ -5,7 +5,7 @@
 #include "coordinator/cli/appdb/app_fences.h"
 #include "coordinator/cli/apply/setup_query.h"
 #include "coordinator/cli/outbox/outbox_db.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +19,7 @@ static bool compare(struct db *coordinator, const struct outbox_source *source, 
     db_param_text(&params, source->kind);
     db_param_text(&params, source->place);
     db_param_text(&params, LOG_N(source->mark));
-    bool is_ok = db_query_text(coordinator, embedded_query("apply/installation"), &params, &row, error);
+    bool is_ok = db_query_text(coordinator, cli_query("apply/installation"), &params, &row, error);
     if (is_ok) {
         adoption->has_foreign_transfers |= has_transfers && *db_text(row, 0, IS_FOREIGN, NULL) == '1';
         adoption->has_foreign_forwarder |= *db_text(row, 0, IS_FORWARDED, NULL) == '1';
@@ -55,7 +55,7 @@ static bool look_at_outbox(struct db *coordinator, struct app_db *db, struct ado
 static bool read_issued(struct db *coordinator, struct adoption *adoption, struct error *error) {
     struct db_result *row = NULL;
     const char *const parameters[] = {adoption->database.text, LOG_N(adoption->remembered), NULL};
-    bool is_ok = setup_query(coordinator, embedded_query("apply/issued"), parameters, &row, error);
+    bool is_ok = setup_query(coordinator, cli_query("apply/issued"), parameters, &row, error);
     if (is_ok)
         adoption->issued = strtoll(db_text(row, 0, 0, NULL), NULL, 10);
     db_result_free(row);

@@ -3,7 +3,7 @@
 
 #include "coordinator/cli/apply/history.h"
 #include "coordinator/cli/guard/guard_sql.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <string.h>
 
@@ -25,7 +25,7 @@ static void append_block(const struct buf *body, struct buf *script) {
 static void append_change(const char *declarations, bool compares, struct buf *script) {
     struct buf body = BUF_INIT;
     buf_appendf(&body, "DECLARE\n%s  p_compares boolean := %s;\n%s", declarations, compares ? "true" : "false",
-                embedded_query("apply/widen_guard"));
+                cli_query("apply/widen_guard"));
     append_block(&body, script);
     buf_release(&body);
 }

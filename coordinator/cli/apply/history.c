@@ -3,7 +3,7 @@
 
 #include "coordinator/cli/apply/setup_query.h"
 #include "coordinator/compose/document.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <string.h>
 
@@ -35,7 +35,7 @@ bool history_read(struct plan *plan, struct error *error) {
     const char *const parameters[] = {setup_file_get(&plan->file, "name"), plan->database.text, NULL};
     struct db_result *row = NULL;
     if (!app_identity_read(plan->db, &plan->database, error) ||
-        !setup_query(plan->coordinator, embedded_query("apply/history"), parameters, &row, error))
+        !setup_query(plan->coordinator, cli_query("apply/history"), parameters, &row, error))
         return false;
     const char *json = db_text(row, 0, 0, NULL);
     bool is_ok = document_parse(json, strlen(json), &plan->earlier, error);
@@ -103,12 +103,12 @@ bool history_write(struct plan *plan, bool is_complete, struct error *error) {
     }
     buf_append_byte(&json, ']');
     const char *const parameters[] = {setup_file_get(&plan->file, "name"), plan->database.text, buf_text(&json), NULL};
-    bool is_ok = setup_write(plan->coordinator, embedded_query("apply/history_write"), parameters, error);
+    bool is_ok = setup_write(plan->coordinator, cli_query("apply/history_write"), parameters, error);
     buf_release(&json);
     return is_ok;
 }
 
 bool history_report(struct plan *plan, const char *problem, const char *cause, struct error *error) {
     const char *const parameters[] = {problem, setup_file_get(&plan->file, "name"), plan->database.text, cause, NULL};
-    return setup_write(plan->coordinator, embedded_query("apply/report"), parameters, error);
+    return setup_write(plan->coordinator, cli_query("apply/report"), parameters, error);
 }

@@ -1,7 +1,7 @@
 /* What is installed for an application, as the sections of a set-up file; see scripts.h. */
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/apply/scripts.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <string.h>
 
@@ -16,8 +16,8 @@ static bool ask(struct plan *plan, const char *sql, const struct app_reader *rea
 
 static const char *query_of(const struct plan *plan, const char *name) {
     struct buf path = BUF_INIT;
-    buf_appendf(&path, "apply/%s%s", name, plan->dialect == APP_MYSQL ? "_mysql" : "");
-    const char *sql = embedded_query(buf_text(&path));
+    buf_appendf(&path, "%s%s", name, plan->dialect == APP_MYSQL ? "_mysql" : "");
+    const char *sql = cli_query(buf_text(&path));
     buf_release(&path);
     return sql;
 }
@@ -45,7 +45,7 @@ static bool list_kinds(struct plan *plan, const char *name, const struct listing
     db_param_text(&params, name);
     db_param_text(&params, buf_text(&fed));
     db_param_text(&params, buf_text(&of_jobs));
-    is_ok = is_ok && db_query_text(plan->coordinator, embedded_query("apply/installed_kinds"), &params, &rows, error);
+    is_ok = is_ok && db_query_text(plan->coordinator, cli_query("apply/installed_kinds"), &params, &rows, error);
     for (size_t i = 0; is_ok && i < db_rows(rows); i++)
         listing->on_section(listing->context, db_text(rows, i, 0, NULL), db_text(rows, i, 1, NULL));
     db_result_free(rows);
@@ -58,7 +58,7 @@ static bool list_kinds(struct plan *plan, const char *name, const struct listing
 bool installed_list(struct plan *plan, const char *name, installed_fn *on_section, void *context, struct error *error) {
     struct listing listing = {on_section, context};
     return (plan->dialect != APP_MYSQL || ask(plan, "SET group_concat_max_len = 1000000", NULL, error)) &&
-           ask(plan, query_of(plan, "installed_guards"), &(struct app_reader){pass_section, &listing}, error) &&
+           ask(plan, query_of(plan, "apply/installed_guards"), &(struct app_reader){pass_section, &listing}, error) &&
            (plan->coordinator == NULL || list_kinds(plan, name, &listing, error));
 }
 
@@ -79,7 +79,7 @@ static bool find_name(struct plan *plan, struct buf *name, struct error *error) 
     db_params_init(&params);
     db_param_text(&params, buf_text(&database));
     db_param_text(&params, buf_text(&kinds));
-    is_ok = is_ok && db_query_text(plan->coordinator, embedded_query("apply/installed_name"), &params, &row, error);
+    is_ok = is_ok && db_query_text(plan->coordinator, cli_query("apply/installed_name"), &params, &row, error);
     if (is_ok)
         buf_append_text(name, db_text(row, 0, 0, NULL));
     db_result_free(row);
@@ -95,7 +95,7 @@ bool installed_append_file(struct plan *plan, struct buf *text, struct error *er
     plan->is_described = true;
     bool is_ok =
         find_name(plan, &name, error) &&
-        ask(plan, query_of(plan, "installed_logins"), &(struct app_reader){step_list_rows, &logins}, error) &&
+        ask(plan, query_of(plan, "apply/installed_logins"), &(struct app_reader){step_list_rows, &logins}, error) &&
         ask(plan, "SELECT COUNT(*) FROM leasehold_job", &(struct app_reader){app_db_note_row, &has_jobs}, error);
     buf_appendf(text, "[application]\nname = %s\n", buf_text(&name));
     if (logins.size > 0 && strstr(buf_text(&logins), ", ") == NULL)

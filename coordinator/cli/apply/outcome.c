@@ -3,7 +3,7 @@
 
 #include "coordinator/cli/apply/history.h"
 #include "coordinator/cli/apply/setup_query.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 static bool is_open(const struct step *step) {
     return step_needs_work(step) || step->state == STEP_LEFT || step->state == STEP_DIFFERS ||
@@ -69,7 +69,7 @@ enum cli_exit outcome_dismiss(struct cli *cli, const char *application) {
     struct db *db = NULL;
     struct error error;
     bool is_ok = cli_connect(cli, 0, CLI_QUERY_MS, &db, &error) &&
-                 setup_write(db, embedded_query("apply/dismiss"), (const char *const[]){application, NULL}, &error);
+                 setup_write(db, cli_query("apply/dismiss"), (const char *const[]){application, NULL}, &error);
     db_free(db);
     if (!is_ok)
         return cli_fail_with(cli, &error);

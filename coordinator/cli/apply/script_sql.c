@@ -2,7 +2,7 @@
 #include "coordinator/cli/appdb/app_privileges.h"
 #include "coordinator/cli/apply/scripts.h"
 #include "coordinator/cli/guard/mysql/mysql_script.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <string.h>
 
@@ -28,12 +28,12 @@ static bool append_postgresql(struct plan *plan, struct step *first, struct buf 
     const struct setup_section *guard = setup_file_find(&plan->file, SETUP_GUARD);
     guard = guard != NULL ? guard : setup_file_find(&plan->file, SETUP_FENCED);
     buf_append_text(sql, "--   psql -v ON_ERROR_STOP=1 -f FILE DATABASE\n\nBEGIN ISOLATION LEVEL READ COMMITTED;\n");
-    bool is_ok = step_query(plan, first, embedded_query("apply/owner"),
+    bool is_ok = step_query(plan, first, cli_query("apply/owner"),
                             (const char *const[]){guard != NULL ? setup_section_table(guard) : "leasehold_job", NULL},
                             &(struct app_reader){append_lines, sql});
-    buf_append_text(sql, embedded_query("apply/become_owner"));
+    buf_append_text(sql, cli_query("apply/become_owner"));
     is_ok = is_ok && append_steps(plan, sql);
-    buf_append_text(sql, embedded_query("apply/leave_owner"));
+    buf_append_text(sql, cli_query("apply/leave_owner"));
     buf_append_text(sql, "COMMIT;\n");
     return is_ok;
 }

@@ -2,7 +2,7 @@
 #include "coordinator/cli/appdb/app_privileges.h"
 #include "coordinator/cli/apply/history.h"
 #include "coordinator/cli/guard/mysql/mysql_script.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <string.h>
 
@@ -50,7 +50,7 @@ static void keep_statement(void *context, const struct app_row *row) {
 /* MySQL refuses to revoke what is not granted, so its script looks again when it runs. */
 static bool add_privilege(struct revocation *revocation, const struct app_privilege *grant, const char *privilege) {
     struct plan *plan = revocation->plan;
-    const char *sql = embedded_query(plan->dialect == APP_MYSQL ? "apply/revocations_mysql" : "apply/revocations");
+    const char *sql = cli_query(plan->dialect == APP_MYSQL ? "apply/revocations_mysql" : "apply/revocations");
     const char *const parameters[] = {buf_text(&revocation->grantee), privilege, grant->type, grant->objects, NULL};
     if (plan->dialect == APP_MYSQL) {
         buf_append_text(&revocation->script, "SET @leasehold_sql = COALESCE((");

@@ -4,7 +4,7 @@
 #include "coordinator/cli/guard/guard_sql.h"
 #include "coordinator/cli/guard/mysql/mysql_fence.h"
 #include "coordinator/cli/guard/mysql/mysql_guard.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <string.h>
 
@@ -77,7 +77,7 @@ static bool look_in_mysql(struct plan *plan, struct step *step) {
 /* The server would refuse only the triggers, after the guard has been suspended for their replacement. */
 static bool make_in_mysql(struct plan *plan, struct step *step) {
     bool is_refused = false;
-    if (!step_query(plan, step, embedded_query("apply/triggers_refused_mysql"), NULL,
+    if (!step_query(plan, step, cli_query("apply/triggers_refused_mysql"), NULL,
                     &(struct app_reader){app_db_note_row, &is_refused}))
         return false;
     return is_refused ? step_fail(step, CLI_PERMISSION,
@@ -102,7 +102,7 @@ static bool look_at_table(struct plan *plan, struct step *step, struct table_fac
     struct buf upgrade = BUF_INIT;
     struct error error;
     bool is_ok =
-        step_query(plan, step, embedded_query("apply/table"), (const char *const[]){table, is_fenced, NULL},
+        step_query(plan, step, cli_query("apply/table"), (const char *const[]){table, is_fenced, NULL},
                    &(struct app_reader){keep_facts, facts}) &&
         (facts->exists || step_fail(step, CLI_DATA, "there is no table %s; name it as in SQL", table)) &&
         (guard_sql_install(&upgrade, app_db_get_postgresql(plan->db), &error) || step_fail_with(plan, step, &error));
@@ -138,7 +138,7 @@ static void compare_as_owner(struct plan *plan, struct step *step, const char *d
 static bool compare_guard(struct plan *plan, struct step *step, bool is_owner) {
     struct buf declarations = BUF_INIT, checksum = BUF_INIT;
     bool is_ok = declare(plan, step, &declarations) &&
-                 step_query(plan, step, embedded_query("apply/guard_checksum"),
+                 step_query(plan, step, cli_query("apply/guard_checksum"),
                             (const char *const[]){step->subject, setup_section_table(step->section),
                                                   buf_text(&declarations), NULL},
                             &(struct app_reader){step_list_rows, &checksum});
@@ -251,7 +251,7 @@ static bool look_at_fenced(struct plan *plan, struct step *step) {
     if (!look_at_table(plan, step, &facts, &goes_on))
         return false;
     return !goes_on ||
-           (step_query(plan, step, embedded_query(facts.is_owner ? "apply/fenced" : "apply/fenced_column"),
+           (step_query(plan, step, cli_query(facts.is_owner ? "apply/fenced" : "apply/fenced_column"),
                        (const char *const[]){step->subject, column != NULL ? column : GUARD_FENCE_COLUMN, NULL},
                        &(struct app_reader){app_db_note_row, &is_intact}) &&
             (is_intact || step_set(step, STEP_OUTDATED, "a repair, or another column")));

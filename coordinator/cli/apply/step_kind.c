@@ -7,7 +7,7 @@
 #include "coordinator/cli/outbox/outbox_source.h"
 #include "coordinator/cli/setup/kind_settings.h"
 #include "coordinator/cli/setup/kind_topic.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <string.h>
 
@@ -102,7 +102,7 @@ static bool find_owner(struct plan *plan, struct step *step, struct comparison *
                                       source.server,
                                       source.name,
                                       NULL};
-    if (!setup_query(plan->coordinator, embedded_query("apply/kind_owner"), parameters, &row, &error))
+    if (!setup_query(plan->coordinator, cli_query("apply/kind_owner"), parameters, &row, &error))
         return step_fail_in_leasehold(step, &error);
     buf_append_text(&comparison->owner, db_text(row, 0, 0, NULL));
     if (comparison->owner.size == 0 && *column(comparison, RIVAL) != '\0')
@@ -127,7 +127,7 @@ static bool compare(struct plan *plan, struct step *step, struct comparison *com
                                       plan->is_described ? "1" : "0",
                                       NULL};
     is_ok =
-        is_ok && (setup_query(plan->coordinator, embedded_query("apply/kind"), parameters, &comparison->kind, &error) ||
+        is_ok && (setup_query(plan->coordinator, cli_query("apply/kind"), parameters, &comparison->kind, &error) ||
                   step_fail_in_leasehold(step, &error));
     buf_release(&declared);
     buf_release(&of_section);
@@ -145,7 +145,7 @@ static bool remember(struct plan *plan, struct step *step, const struct comparis
                                       column(comparison, REPLACED),
                                       takes_over(plan) ? "1" : "0",
                                       NULL};
-    return setup_write(plan->coordinator, embedded_query("apply/kind_remember"), parameters, &error) ||
+    return setup_write(plan->coordinator, cli_query("apply/kind_remember"), parameters, &error) ||
            step_fail_in_leasehold(step, &error);
 }
 

@@ -4,7 +4,7 @@
 #include "coordinator/cli/guard/guard_sql.h"
 #include "coordinator/cli/guard/mysql/mysql_keys.h"
 #include "coordinator/cli/guard/mysql/mysql_plan.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <string.h>
 
@@ -31,14 +31,14 @@ static const struct step *guard_of(const struct plan *plan, const struct step *s
 static bool look_at_open_table(struct plan *plan, struct step *step, const char *table, struct buf *state) {
     bool is_mysql = plan->dialect == APP_MYSQL, exists = false;
     const char *const parameters[] = {step->subject, table, setup_section_table(step->section), NULL};
-    if (!step_query(plan, step, embedded_query(is_mysql ? "apply/table_mysql" : "apply/table"),
+    if (!step_query(plan, step, cli_query(is_mysql ? "apply/table_mysql" : "apply/table"),
                     (const char *const[]){table, "0", NULL}, &(struct app_reader){app_db_note_row, &exists}))
         return false;
     if (!exists)
         return step_fail(step, CLI_DATA, "there is no table %s; name it as in SQL", table);
     enum step_state guard = guard_of(plan, step)->state;
     return guard == STEP_MISSING || guard == STEP_FAILED ||
-           step_query(plan, step, embedded_query(is_mysql ? "apply/open_table_mysql" : "apply/open_table"), parameters,
+           step_query(plan, step, cli_query(is_mysql ? "apply/open_table_mysql" : "apply/open_table"), parameters,
                       &(struct app_reader){step_list_rows, state});
 }
 

@@ -6,7 +6,7 @@
 #include "coordinator/cli/apply/plan.h"
 #include "coordinator/cli/guard/guard_sql.h"
 #include "coordinator/cli/guard/mysql/mysql_keys.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <string.h>
 
@@ -70,7 +70,7 @@ static bool write_missing(struct plan *plan, struct step *step, struct buf *scri
 static void write_record(const struct plan *plan, const struct step *step, struct buf *script) {
     if (!has_record(plan) || step->type == &step_access)
         return;
-    buf_append_text(script, strstr(embedded_query("apply/granted_table_mysql"), "CREATE"));
+    buf_append_text(script, strstr(cli_query("apply/granted_table_mysql"), "CREATE"));
     buf_append(script, "\0INSERT IGNORE INTO lease_gate.granted VALUES",
                sizeof "\0INSERT IGNORE INTO lease_gate.granted VALUES" - 1);
     const char *separator = "";
@@ -87,7 +87,7 @@ static void write_record(const struct plan *plan, const struct step *step, struc
         separator = ",";
     }
     static const char commit[] = "\0COMMIT\0DROP PROCEDURE IF EXISTS lease_gate.still_granted";
-    const char *procedure = strstr(embedded_query("apply/still_granted_mysql"), "CREATE");
+    const char *procedure = strstr(cli_query("apply/still_granted_mysql"), "CREATE");
     buf_append(script, commit, sizeof commit);
     buf_append(script, procedure, strlen(procedure) + 1);
     buf_release(&grantee);

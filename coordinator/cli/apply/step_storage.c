@@ -5,7 +5,7 @@
 #include "coordinator/cli/guard/mysql/mysql_script.h"
 #include "coordinator/cli/outbox/outbox_db.h"
 #include "coordinator/cli/outbox/outbox_script.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <string.h>
 
@@ -64,16 +64,16 @@ const struct step_type step_outbox = {"outbox", look_at_outbox, make_outbox, pri
 static const struct {
     const char *name, *query;
 } tables[] = {{"leasehold_job", NULL},
-              {"leasehold_due", "due_table"},
-              {"leasehold_transfer", "transfer_table"},
-              {"leasehold_return", "return_table"}};
+              {"leasehold_due", "appdb/due_table"},
+              {"leasehold_transfer", "appdb/transfer_table"},
+              {"leasehold_return", "appdb/return_table"}};
 
 #define ADD_COLUMNS                                                                                                    \
     "ALTER TABLE leasehold_transfer ADD currency varchar(12), ADD payment int NOT NULL DEFAULT 1,\n"                   \
     "  ADD keyed_at bigint, ADD verdict varchar(14), ADD noticed int NOT NULL DEFAULT 0"
 
 static const char *columns_query(const struct plan *plan) {
-    return embedded_query(plan->dialect == APP_MYSQL ? "apply/transfer_columns_mysql" : "apply/transfer_columns");
+    return cli_query(plan->dialect == APP_MYSQL ? "apply/transfer_columns_mysql" : "apply/transfer_columns");
 }
 
 /* Only if they are missing, so that a second run takes no lock. The wait is bounded, because Senders queue behind it.
@@ -101,7 +101,7 @@ static size_t count_tables(const struct plan *plan) {
 }
 
 static bool look_at_tables(struct plan *plan, struct step *step) {
-    const char *sql = embedded_query(plan->dialect == APP_MYSQL ? "apply/table_mysql" : "apply/table");
+    const char *sql = cli_query(plan->dialect == APP_MYSQL ? "apply/table_mysql" : "apply/table");
     for (size_t i = 0; i < count_tables(plan); i++) {
         bool exists = false;
         if (!step_query(plan, step, sql, (const char *const[]){tables[i].name, "0", NULL},
@@ -123,8 +123,8 @@ static bool look_at_tables(struct plan *plan, struct step *step) {
 static void write_tables(const struct plan *plan, struct buf *script) {
     bool is_mysql = plan->dialect == APP_MYSQL;
     for (size_t i = 0; i < count_tables(plan); i++) {
-        const char *query = tables[i].query != NULL ? tables[i].query : is_mysql ? "job_table_mysql" : "job_table";
-        const char *text = strstr(embedded_query(query), "CREATE");
+        const char *query = tables[i].query != NULL ? tables[i].query : is_mysql ? "appdb/job_table_mysql" : "appdb/job_table";
+        const char *text = strstr(cli_query(query), "CREATE");
         buf_append(script, text, strlen(text) - strlen("\n"));
         buf_append_text(script, is_mysql && tables[i].query != NULL ? " ENGINE = InnoDB COLLATE = utf8mb4_bin" : "");
         buf_append_byte(script, '\0');

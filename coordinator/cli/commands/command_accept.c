@@ -5,7 +5,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/messages/word.h"
 #include "coordinator/intake/partition.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -74,7 +74,7 @@ static bool read_places(struct accept *accept, struct error *error) {
     struct db_result *rows = NULL;
     db_params_init(&params);
     db_param_text(&params, accept->topic);
-    bool is_ok = db_query(accept->db, NULL, embedded_query("partitions"), &params, &rows, error);
+    bool is_ok = db_query(accept->db, NULL, cli_query("commands/partitions"), &params, &rows, error);
     db_params_release(&params);
     accept->count = is_ok ? db_rows(rows) : 0;
     free(accept->places);
@@ -259,7 +259,7 @@ static bool say(struct accept *accept, bool *ret_done, struct error *error) {
     db_array_end(&params);
     db_param_text(&params, accept->actor);
     db_param_text(&params, accept->reason);
-    bool is_ok = db_query(accept->db, NULL, embedded_query("accept_topic"), &params, &result, error);
+    bool is_ok = db_query(accept->db, NULL, cli_query("commands/accept_topic"), &params, &result, error);
     *ret_done = is_ok && db_bool(result, 0, 0);
     db_params_release(&params);
     db_result_free(result);
@@ -311,7 +311,7 @@ static enum cli_exit accept_all(struct accept *accept) {
     struct error error;
     db_params_init(&params);
     db_param_text(&params, cli_topic_prefix(accept->cli));
-    bool is_listed = db_query(accept->db, NULL, embedded_query("read_topics"), &params, &topics, &error);
+    bool is_listed = db_query(accept->db, NULL, cli_query("commands/read_topics"), &params, &topics, &error);
     db_params_release(&params);
     if (!is_listed)
         return cli_fail_with(accept->cli, &error);

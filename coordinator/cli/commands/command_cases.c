@@ -6,7 +6,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/listing.h"
 #include "coordinator/cli/messages/watch.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -103,7 +103,7 @@ static bool connect_file_server(struct cases *cases, struct error *error) {
         other.options.database = given;
     struct db_result *found = NULL;
     if (!cli_connect(&other, 0, CLI_QUERY_MS, &cases->file_server, error) ||
-        !db_query(cases->file_server, NULL, embedded_query("file_server"), NULL, &found, error))
+        !db_query(cases->file_server, NULL, cli_query("commands/file_server"), NULL, &found, error))
         return false;
     bool is_there = db_bool(found, 0, 0);
     db_result_free(found);
@@ -122,7 +122,7 @@ static const char *look_at_stored(struct cases *cases, const char *file) {
     const char *finding = NULL;
     db_params_init(&params);
     db_param_text(&params, file);
-    if (!db_query(cases->file_server, NULL, embedded_query("file_place"), &params, &place, &error)) {
+    if (!db_query(cases->file_server, NULL, cli_query("commands/file_place"), &params, &place, &error)) {
         buf_reset(&cases->finding);
         buf_appendf(&cases->finding, "not known: %s", error.message);
         finding = buf_text(&cases->finding);

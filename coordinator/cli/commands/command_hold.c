@@ -5,7 +5,7 @@
 #include "coordinator/cli/commands/send.h"
 #include "coordinator/cli/guard/pins.h"
 #include "coordinator/cli/messages/word.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 #include "coordinator/report/report.h"
 
 #include <stdlib.h>
@@ -83,7 +83,7 @@ static bool is_kind(struct db *db, const char *type) {
     bool is_found = false;
     db_params_init(&params);
     db_param_text(&params, type);
-    if (db != NULL && db_query(db, NULL, embedded_query("lease_kind"), &params, &result, &error))
+    if (db != NULL && db_query(db, NULL, cli_query("commands/lease_kind"), &params, &result, &error))
         is_found = db_rows(result) > 0;
     else
         for (size_t i = 0; i < sizeof built_in / sizeof built_in[0]; i++)

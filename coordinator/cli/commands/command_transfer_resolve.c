@@ -3,7 +3,7 @@
 #include "coordinator/cli/commands/word_send.h"
 #include "coordinator/cli/listing.h"
 #include "coordinator/cli/appdb/transfer_record.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 #include "coordinator/report/transfer_states.h"
 
 #include <inttypes.h>
@@ -93,7 +93,7 @@ static bool read_item_state(struct cli *cli, struct verdict *verdict, struct err
     db_param_text(&params, verdict->kind);
     db_param_text(&params, verdict->reference);
     bool is_ok = cli_connect(cli, 0, CLI_QUERY_MS, &db, error) &&
-                 db_query_text(db, embedded_query("transfer_state"), &params, &rows, error);
+                 db_query_text(db, cli_query("commands/transfer_state"), &params, &rows, error);
     buf_append_text(&verdict->item_state, is_ok && db_rows(rows) > 0 ? db_text(rows, 0, 0, NULL) : "waiting");
     buf_append_text(&verdict->currency, is_ok && db_rows(rows) > 0 ? db_text(rows, 0, 1, NULL) : "");
     verdict->is_stopped = is_ok && db_rows(rows) > 0 && *db_text(rows, 0, 2, NULL) == '1';

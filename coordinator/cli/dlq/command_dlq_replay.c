@@ -4,7 +4,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/dlq/letters.h"
 #include "coordinator/cli/messages/word.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -108,7 +108,7 @@ static bool read_letter(struct replay *replay, struct db *db, const char *number
     replay->letter = NULL;
     db_params_init(&params);
     db_param_text(&params, number);
-    bool is_ok = db_query(db, NULL, embedded_query("letter"), &params, &replay->letter, error);
+    bool is_ok = db_query(db, NULL, cli_query("dlq/letter"), &params, &replay->letter, error);
     db_params_release(&params);
     return is_ok && (db_rows(replay->letter) == 1 || error_set(error, ERROR_REJECT, "gone", "%s is no longer in the journal", number));
 }

@@ -2,7 +2,7 @@
 #include "common/headers.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/dlq/letters.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 #include "coordinator/report/text.h"
 
 #include <string.h>
@@ -26,7 +26,7 @@ static bool ask(struct cli *cli, struct show *show, struct error *error) {
         return false;
     db_params_init(&params);
     db_param_text(&params, cli->arguments.words[0]);
-    bool is_ok = db_query(show->db, NULL, embedded_query("letter"), &params, &show->letter, error);
+    bool is_ok = db_query(show->db, NULL, cli_query("dlq/letter"), &params, &show->letter, error);
     db_params_release(&params);
     return is_ok;
 }

@@ -5,7 +5,7 @@
 #include "common/event.h"
 #include "common/rfc3339.h"
 #include "coordinator/cli/messages/word.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 #include "coordinator/report/text.h"
 
 #include <string.h>
@@ -98,7 +98,7 @@ static bool claim(struct letters *letters, const char *const *letter, bool *ret_
     const char *const texts[] = {letter[LETTER_NUMBER], letter[LETTER_ACTS], letters->act->state, letters->actor, letters->why};
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         db_param_text(&params, texts[i]);
-    bool is_ok = db_query(letters->db, NULL, embedded_query("letter_act"), &params, &result, error);
+    bool is_ok = db_query(letters->db, NULL, cli_query("dlq/letter_act"), &params, &result, error);
     *ret_ours = is_ok && db_bool(result, 0, 0);
     db_params_release(&params);
     db_result_free(result);

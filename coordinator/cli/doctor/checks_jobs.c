@@ -2,7 +2,7 @@
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/appdb/app_plans.h"
 #include "coordinator/cli/doctor/checks.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 #include "coordinator/report/problems.h"
 
 #include <ctype.h>
@@ -31,7 +31,7 @@ static void read_table(struct checks *checks, const char *name, struct table *re
         if (!is_mysql || (*at != '"' && *at != '`'))
             buf_append_byte(&path, (char)(*at == '`' ? '"' : *at));
     *ret_table = (struct table){0};
-    if (!app_job_query(checks->plan.db, embedded_query(is_mysql ? "checks/output_mysql" : "checks/output"),
+    if (!app_job_query(checks->plan.db, cli_query(is_mysql ? "doctor/output_mysql" : "doctor/output"),
                        (const char *const[]){buf_text(&path)}, 1, &(struct app_reader){keep_table, ret_table}, &error))
         checks_say_unseen(checks, name, error.message);
     buf_release(&path);

@@ -2,7 +2,7 @@
  * record of a transfer or a chunk, and a tool that copies tables may leave it out. */
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/doctor/checks.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 static const struct key {
     const char *postgresql_table, *mysql_table;
@@ -29,7 +29,7 @@ static void say_missing(struct checks *checks, const char *table, const char *co
 
 void checks_look_at_keys(struct checks *checks, struct buf *fine) {
     bool is_mysql = checks->plan.dialect == APP_MYSQL;
-    const char *query = embedded_query(is_mysql ? "checks/key_mysql" : "checks/key");
+    const char *query = cli_query(is_mysql ? "doctor/key_mysql" : "doctor/key");
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
         const char *table = is_mysql ? keys[i].mysql_table : keys[i].postgresql_table;
         const char *const parameters[] = {table, keys[i].columns};

@@ -1,6 +1,6 @@
 /* The checks of settings: those of the application's server, and those of its kinds. */
 #include "coordinator/cli/doctor/checks.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <string.h>
 
@@ -12,7 +12,7 @@ static void say_row(void *context, const struct app_row *row) {
 /* Ordinary logins cannot read all settings, and that is no finding. */
 static void ask_server(struct checks *checks, const char *query) {
     struct error error;
-    if (!app_db_query(checks->plan.db, embedded_query(query), NULL, 0, &(struct app_reader){say_row, checks}, &error) &&
+    if (!app_db_query(checks->plan.db, cli_query(query), NULL, 0, &(struct app_reader){say_row, checks}, &error) &&
         !app_db_is_unavailable(&error))
         checks_say_unseen(checks, "server", error.message);
 }
@@ -33,13 +33,13 @@ void checks_look_at_server(struct checks *checks, struct buf *fine) {
     const struct plan *plan = &checks->plan;
     bool is_mysql = plan->dialect == APP_MYSQL;
     if (is_mysql && setup_file_has_jobs(&plan->file)) {
-        ask_server(checks, "checks/performance_schema_mysql");
-        ask_server(checks, "checks/lock_instrument_mysql");
+        ask_server(checks, "doctor/performance_schema_mysql");
+        ask_server(checks, "doctor/lock_instrument_mysql");
     }
     if (!setup_file_has_outbox(&plan->file))
         return;
     if (!is_mysql || !is_semisynchronous(plan->db))
-        ask_server(checks, is_mysql ? "checks/replicas_mysql" : "checks/replicas");
+        ask_server(checks, is_mysql ? "doctor/replicas_mysql" : "doctor/replicas");
     buf_append_text(fine, "this login sees no asynchronous replica");
 }
 
@@ -51,7 +51,7 @@ static void look_at_kind(struct checks *checks, const struct setup_section *sect
     db_param_text(&params, section->name);
     db_param_bool(&params, section->type == SETUP_TRANSFERS && setup_section_get(section, "keep") == NULL);
     db_param_bool(&params, section->type == SETUP_FILES);
-    if (!db_query_text(checks->plan.coordinator, embedded_query("checks/kind"), &params, &rows, &error))
+    if (!db_query_text(checks->plan.coordinator, cli_query("doctor/kind"), &params, &rows, &error))
         checks_say_unseen(checks, section->name, error.message);
     for (size_t i = 0; rows != NULL && i < db_rows(rows); i++)
         checks_say(checks, DOCTOR_WARNING, db_text(rows, i, 0, NULL), section->name, NULL, "%s",

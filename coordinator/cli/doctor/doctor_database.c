@@ -2,6 +2,7 @@
 #include "coordinator/cli/doctor/doctor.h"
 #include "coordinator/startup/migration.h"
 #include "coordinator/report/choices.h"
+#include "coordinator/cli/cli_query.h"
 #include "coordinator/report/embedded.h"
 #include "coordinator/report/report.h"
 
@@ -34,7 +35,7 @@ static enum doctor_state state_of(const char *name) {
 static void ask(struct doctor *doctor, const char *query, const char *check, struct db_params *take_params) {
     struct db_result *rows = NULL;
     struct error error;
-    bool is_ok = db_query_text(doctor->db, embedded_query(query), take_params, &rows, &error);
+    bool is_ok = db_query_text(doctor->db, cli_query(query), take_params, &rows, &error);
     db_params_release(take_params);
     if (!is_ok) {
         doctor_say_error(doctor, check, &error);
@@ -73,7 +74,7 @@ void doctor_look_at_server(struct doctor *doctor) {
     db_params_init(&params);
     db_param_bool(&params, doctor_is_throwaway(doctor));
     db_param_int4(&params, (int32_t)lanes + NEEDS_CONNECTIONS_BESIDE_LANES + has_console);
-    ask(doctor, "doctor_server", "server", &params);
+    ask(doctor, "doctor/server", "server", &params);
 }
 
 void doctor_look_at_schema(struct doctor *doctor) {
@@ -81,7 +82,7 @@ void doctor_look_at_schema(struct doctor *doctor) {
     db_params_init(&params);
     db_param_bool(&params, doctor_is_throwaway(doctor));
     db_param_bool(&params, doctor->cli->options.durable_storage);
-    ask(doctor, "doctor_schema", "schema", &params);
+    ask(doctor, "doctor/schema", "schema", &params);
 }
 
 static const char *const have_own_check[] = {"no_leader", "no_topic", "no_worker", "unpublished", "guard", "not_visible", "state_incomplete", NULL};
@@ -162,6 +163,6 @@ void doctor_look_at_functions(struct doctor *doctor) {
     for (size_t i = 0; i < set.count; i++)
         db_item_text(&params, set.items[i].text);
     db_array_end(&params);
-    ask(doctor, "doctor_files", "functions", &params);
+    ask(doctor, "doctor/files", "functions", &params);
     migration_set_release(&set);
 }

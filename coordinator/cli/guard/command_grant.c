@@ -3,12 +3,12 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/guard/guard_sql.h"
 #include "coordinator/cli/guard/pins.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <string.h>
 
 static void write_script(enum app_dialect dialect, const char *login, struct buf *script) {
-    const char *table = embedded_query(dialect == APP_MYSQL ? "job_table_mysql" : "job_table");
+    const char *table = cli_query(dialect == APP_MYSQL ? "appdb/job_table_mysql" : "appdb/job_table");
     buf_append(script, table, strlen(table) - strlen("\n"));
     buf_append_byte(script, '\0');
     for (const struct app_privilege *one = app_privileges_of(dialect); one->uses != 0; one++)

@@ -9,7 +9,7 @@
 #include "coordinator/cli/guard/open_reads.h"
 #include "coordinator/cli/guard/pins.h"
 #include "coordinator/cli/guard/replicas.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <string.h>
 
@@ -305,7 +305,7 @@ static void append_check(struct cli *cli, struct buf *sql) {
         app_plans_append_outputs(db, &outputs);
     buf_append_text(sql, "WITH output (tables) AS (SELECT ");
     guard_sql_literal(sql, buf_text(&outputs));
-    buf_appendf(sql, "::text)\n%s", embedded_query("guard_check"));
+    buf_appendf(sql, "::text)\n%s", cli_query("guard/guard_check"));
     buf_release(&outputs);
     app_db_free(db);
 }

@@ -1,5 +1,6 @@
 #include "coordinator/cli/guard/guard_sql.h"
 
+#include "coordinator/cli/cli_query.h"
 #include "coordinator/report/embedded.h"
 
 #include <assert.h>
@@ -199,7 +200,7 @@ bool guard_sql_is_loaded(struct db *db, const char *schema, const char *text, bo
     db_params_init(&params);
     db_param_text(&params, schema);
     db_param_int4(&params, (int32_t)strtol(version + strlen(head), NULL, 10));
-    bool is_ok = db_query(db, NULL, embedded_query("guard_loaded"), &params, &row, error);
+    bool is_ok = db_query(db, NULL, cli_query("guard/guard_loaded"), &params, &row, error);
     if (is_ok)
         *ret_is_loaded = db_bool(row, 0, 0);
     db_result_free(row);
@@ -226,6 +227,6 @@ bool guard_sql_install(struct buf *sql, struct db *db, struct error *error) {
     if (!has_guard)
         buf_append_text(sql, embedded_standalone[0].text);
     if (!has_gate)
-        buf_appendf(sql, "%s\n%s\n", embedded_query("gate_roles"), gate_text());
+        buf_appendf(sql, "%s\n%s\n", cli_query("guard/gate_roles"), gate_text());
     return true;
 }

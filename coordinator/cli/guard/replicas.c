@@ -4,7 +4,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/guard/mysql/mysql_catalog.h"
 #include "coordinator/cli/guard/mysql/mysql_session.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <string.h>
 
@@ -25,7 +25,7 @@ bool replicas_mind_subscribers(struct cli *cli, struct db *db, bool is_first, st
                                  "it has them too, so run this command there first";
     struct db_result *slots = NULL;
     bool is_ok =
-        db_query_text(db, embedded_query("guard_subscribers"), NULL, &slots, error) &&
+        db_query_text(db, cli_query("guard/guard_subscribers"), NULL, &slots, error) &&
         (db_rows(slots) == 0 || advise(cli, is_first && strcmp(db_text(slots, 0, 0, NULL), "0") != 0, advice, error));
     db_result_free(slots);
     return is_ok;

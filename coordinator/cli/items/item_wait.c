@@ -3,7 +3,7 @@
 
 #include "common/clock.h"
 #include "common/lease.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <string.h>
 
@@ -27,7 +27,7 @@ static bool ask(struct wait *wait, struct db_result **ret_rows, struct error *er
     db_param_text(&params, wait->kind);
     db_param_text(&params, buf_text(&wait->page));
     bool is_ok = (wait->db != NULL || cli_connect(wait->cli, 0, CLI_QUERY_MS, &wait->db, error)) &&
-                 db_query_text(wait->db, embedded_query("unfinished_items"), &params, ret_rows, error);
+                 db_query_text(wait->db, cli_query("items/unfinished_items"), &params, ret_rows, error);
     db_params_release(&params);
     return is_ok;
 }

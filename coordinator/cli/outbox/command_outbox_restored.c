@@ -49,7 +49,7 @@ static bool read_facts(struct restore *restore, struct buf *live_name, struct er
     struct db_result *rows = NULL;
     char self[2 * OUTBOX_PLACE_SIZE];
     snprintf(self, sizeof self, "%s/%s", source->place, source->server);
-    bool is_ok = outbox_action_ask(restore->action, "outbox_rivals", source->origin, self, &rows, error) &&
+    bool is_ok = outbox_action_ask(restore->action, "outbox/outbox_rivals", source->origin, self, &rows, error) &&
                  (db_rows(rows) > 0 || error_set(error, ERROR_REJECT, "usage", "there is no kind '%s'", source->kind));
     for (size_t i = 0; is_ok && i < FACTS; i++)
         restore->facts[i] = db_is_null(rows, 0, i) ? 0 : strtoll(db_text(rows, 0, i, NULL), NULL, 10);

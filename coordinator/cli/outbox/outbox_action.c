@@ -4,7 +4,7 @@
 #include "common/log.h"
 #include "coordinator/cli/messages/word.h"
 #include "coordinator/cli/outbox/outbox_db.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -93,14 +93,14 @@ bool outbox_action_ask(struct outbox_action *action, const char *query, const ch
         db_param_text(&params, second);
     if (third != NULL)
         db_param_text(&params, third);
-    bool is_ok = db_query_text(action->db, embedded_query(query), &params, ret_rows, error);
+    bool is_ok = db_query_text(action->db, cli_query(query), &params, ret_rows, error);
     db_params_release(&params);
     return is_ok;
 }
 
 static bool is_paused(struct outbox_action *action, bool *ret_is_paused, struct error *error) {
     struct db_result *rows = NULL;
-    bool is_ok = outbox_action_ask(action, "outbox_paused", NULL, NULL, &rows, error);
+    bool is_ok = outbox_action_ask(action, "outbox/outbox_paused", NULL, NULL, &rows, error);
     *ret_is_paused = is_ok && db_rows(rows) > 0;
     db_result_free(rows);
     return is_ok;
@@ -163,7 +163,7 @@ bool outbox_action_read(struct outbox_action *action, int64_t since_us, struct d
         buf_json_string(&keys, action->sent[i].name, strlen(action->sent[i].name));
     }
     buf_append_byte(&keys, ']');
-    bool is_ok = outbox_action_ask(action, "outbox_items", buf_text(&keys), LOG_N(since_us), ret_items, error);
+    bool is_ok = outbox_action_ask(action, "outbox/outbox_items", buf_text(&keys), LOG_N(since_us), ret_items, error);
     buf_release(&keys);
     return is_ok;
 }

@@ -3,7 +3,7 @@
 
 #include "coordinator/cli/outbox/outbox_db.h"
 #include "coordinator/cli/outbox/outbox_source.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -32,7 +32,7 @@ static bool read_marks(struct cli *cli, const struct outbox_source *source, stru
     db_param_text(&params, source->origin);
     db_param_text(&params, source->place);
     bool is_ok = cli_connect(cli, 0, CLI_QUERY_MS, &db, error) &&
-                 db_query_text(db, embedded_query("outbox_marks"), &params, ret_rows, error);
+                 db_query_text(db, cli_query("outbox/outbox_marks"), &params, ret_rows, error);
     db_params_release(&params);
     db_free(db);
     return is_ok;

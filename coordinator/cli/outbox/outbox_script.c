@@ -5,6 +5,7 @@
 #include "coordinator/cli/guard/mysql/mysql_keys.h"
 #include "coordinator/cli/guard/mysql/mysql_script.h"
 #include "coordinator/cli/guard/mysql/mysql_session.h"
+#include "coordinator/cli/cli_query.h"
 #include "coordinator/report/embedded.h"
 
 #include <string.h>
@@ -20,7 +21,7 @@ static const char *sql_file(const char *path) {
 
 void outbox_script_append_postgresql(struct buf *sql, bool has_gate) {
     const char *gate = sql_file("gate/gate.sql");
-    buf_appendf(sql, "%s\n", embedded_query("gate_roles"));
+    buf_appendf(sql, "%s\n", cli_query("guard/gate_roles"));
     if (has_gate)
         buf_appendf(sql,
                     "DO $gate$ BEGIN\nIF (SELECT pg_has_role(nspowner, 'USAGE') FROM pg_namespace WHERE nspname = "

@@ -176,9 +176,9 @@ static bool restore_all(struct transfer_restore *restore, const struct db_result
 /* Only transfers need the role lease_operator, so it asks first whether there are any. */
 bool transfer_restore_keys(struct transfer_restore *restore, const char *keys, struct error *error) {
     struct db_result *any = NULL, *copies = NULL;
-    bool is_ok = outbox_action_ask(restore->action, "transfer_any", keys, NULL, &any, error);
+    bool is_ok = outbox_action_ask(restore->action, "outbox/transfer_any", keys, NULL, &any, error);
     if (is_ok && db_rows(any) > 0)
-        is_ok = outbox_action_ask(restore->action, "transfer_amounts", keys, NULL, &copies, error) &&
+        is_ok = outbox_action_ask(restore->action, "outbox/transfer_amounts", keys, NULL, &copies, error) &&
                 (db_rows(copies) == 0 || restore_all(restore, copies, error));
     db_result_free(any);
     db_result_free(copies);

@@ -2,7 +2,7 @@
 #include "common/clock.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/messages/word.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 #include "coordinator/startup/recovery.h"
 #include "coordinator/startup/witness.h"
 
@@ -56,7 +56,7 @@ static bool read_topics(struct jump *jump, struct error *error) {
 
 static bool read_state(struct jump *jump, struct error *error) {
     return cli_connect(jump->cli, 0, CLI_QUERY_MS, &jump->db, error) &&
-           db_query_text(jump->db, embedded_query("jump_state"), NULL, &jump->state, error);
+           db_query_text(jump->db, cli_query("setup/jump_state"), NULL, &jump->state, error);
 }
 
 /* A plan needs only lease_reader, but its counts need lease_coordinator. */

@@ -3,7 +3,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/setup/kind_settings.h"
 #include "coordinator/cli/setup/kind_topic.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 #include "coordinator/startup/needs.h"
 
 #include <inttypes.h>
@@ -196,7 +196,7 @@ static bool insert_row(const struct change *change, struct error *error) {
     db_param_text(&params, change->kind);
     db_param_text(&params, change->mode);
     db_param_int4(&params, NEEDS_KINDS_MAX);
-    bool is_ok = db_query_text(change->db, embedded_query("kind_add"), &params, &rows, error);
+    bool is_ok = db_query_text(change->db, cli_query("setup/kind_add"), &params, &rows, error);
     if (is_ok && db_rows(rows) == 0)
         is_ok = error_set(error, ERROR_REJECT, "too_many_kinds", "the limit of %d kinds is reached", NEEDS_KINDS_MAX);
     db_result_free(rows);
@@ -210,7 +210,7 @@ static bool update_row(const struct change *change, struct error *error) {
     db_params_init(&params);
     db_param_text(&params, change->kind);
     db_param_text(&params, buf_text(&change->values));
-    bool is_ok = db_query_text(change->db, embedded_query("kind_set"), &params, &rows, error);
+    bool is_ok = db_query_text(change->db, cli_query("setup/kind_set"), &params, &rows, error);
     if (is_ok && db_rows(rows) == 0)
         is_ok =
             error_set(error, ERROR_REJECT, "unknown_kind", "unknown kind '%s': see 'leasectl kind ls'", change->kind);
@@ -225,7 +225,7 @@ static bool print_kinds(struct cli *cli, struct db *db, const char *kind, struct
     struct db_result *rows = NULL;
     db_params_init(&params);
     db_param_text(&params, kind);
-    bool is_ok = db_query_text(db, embedded_query("kind_ls"), &params, &rows, error);
+    bool is_ok = db_query_text(db, cli_query("setup/kind_ls"), &params, &rows, error);
     if (is_ok)
         cli_print_rows(cli, kind_settings_columns, rows);
     db_result_free(rows);

@@ -4,6 +4,7 @@
 #include "common/clock.h"
 #include "common/crash.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/cli_query.h"
 #include "coordinator/report/embedded.h"
 #include "coordinator/startup/migration.h"
 
@@ -56,7 +57,7 @@ struct migrate {
 
 static bool ask_flag(struct db *db, const char *query, bool *ret_flag, struct error *error) {
     struct db_result *result = NULL;
-    if (!db_query(db, NULL, embedded_query(query), NULL, &result, error))
+    if (!db_query(db, NULL, cli_query(query), NULL, &result, error))
         return false;
     *ret_flag = db_bool(result, 0, 0);
     db_result_free(result);
@@ -136,7 +137,7 @@ static enum cli_exit look_for_coordinators(struct migrate *migrate) {
     struct error error;
     if (migrate->plan.pending == 0)
         return CLI_YES;
-    if (!db_query(migrate->db, NULL, embedded_query("coordinators"), NULL, &found, &error))
+    if (!db_query(migrate->db, NULL, cli_query("setup/coordinators"), NULL, &found, &error))
         return cli_fail_with(migrate->cli, &error);
     enum cli_exit code = CLI_YES;
     const struct migration *breaking = find_breaking_file(&migrate->plan);
@@ -157,7 +158,7 @@ static bool take_lock(struct migrate *migrate, struct error *error) {
     int64_t until = clock_monotonic_us() + LOCK_WAIT_MS * INT64_C(1000);
     bool is_taken = false, has_said = false;
     while (!is_taken) {
-        if (!ask_flag(migrate->db, "history_lock", &is_taken, error))
+        if (!ask_flag(migrate->db, "setup/history_lock", &is_taken, error))
             return false;
         if (is_taken)
             return true;
@@ -175,7 +176,7 @@ static bool take_lock(struct migrate *migrate, struct error *error) {
 static bool create_history(struct db *db, struct error *error) {
     if (!db_begin(db, error))
         return false;
-    if (!db_execute(db, embedded_query("check_timeline"), error) || !db_execute(db, embedded_query("history_create"), error))
+    if (!db_execute(db, cli_query("setup/check_timeline"), error) || !db_execute(db, cli_query("setup/history_create"), error))
         return false;
     return db_commit(db, error) == COMMIT_DONE;
 }
@@ -200,7 +201,7 @@ static bool place_error(struct db *db, const struct migration *file, struct erro
 
 static bool read_transaction(struct db *db, int64_t *ret_id, struct error *error) {
     struct db_result *result = NULL;
-    if (!db_query(db, NULL, embedded_query("transaction_id"), NULL, &result, error))
+    if (!db_query(db, NULL, cli_query("setup/transaction_id"), NULL, &result, error))
         return false;
     *ret_id = db_int8(result, 0, 0);
     db_result_free(result);
@@ -209,7 +210,7 @@ static bool read_transaction(struct db *db, int64_t *ret_id, struct error *error
 
 static bool run_file(struct db *db, const struct migration *file, struct error *error) {
     int64_t before = 0, after = 0;
-    if (!db_execute(db, embedded_query("join_roles"), error) || !read_transaction(db, &before, error))
+    if (!db_execute(db, cli_query("setup/join_roles"), error) || !read_transaction(db, &before, error))
         return false;
     const char *text = strncmp(file->text, "\xEF\xBB\xBF", 3) == 0 ? file->text + 3 : file->text;
     if (!db_execute(db, text, error))
@@ -230,7 +231,7 @@ static bool note_file(struct db *db, const struct migration *file, int64_t took_
     db_param_int4(&params, (int32_t)took_ms);
     /* A file may have become another role for the rest of its transaction. */
     bool is_ok = db_execute(db, "RESET ROLE", error) &&
-                 db_query(db, NULL, embedded_query("history_add"), &params, NULL, error);
+                 db_query(db, NULL, cli_query("setup/history_add"), &params, NULL, error);
     db_params_release(&params);
     return is_ok;
 }
@@ -252,7 +253,7 @@ static bool apply_steps(struct migrate *migrate, const struct migration_step *st
     if (!db_begin(db, error))
         return false;
     int64_t *took_ms = memory_alloc_array(count, sizeof *took_ms);
-    bool is_ok = !migrate->is_rolling || db_execute(db, embedded_query("pause_coordinators"), error);
+    bool is_ok = !migrate->is_rolling || db_execute(db, cli_query("setup/pause_coordinators"), error);
     for (size_t i = 0; is_ok && i < count; i++)
         is_ok = !is_due(&steps[i]) || apply_file(db, steps[i].file, &took_ms[i], error);
     if (!is_ok && !db_rollback(db, &ignored))

@@ -1,16 +1,16 @@
 /* leasectl restore: the steps before and after pg_restore that an administrator who is no superuser needs. */
 #include "coordinator/cli/commands.h"
-#include "coordinator/report/embedded.h"
+#include "coordinator/cli/cli_query.h"
 
 #include <string.h>
 
 static bool prepare(struct db *db, struct error *error) {
-    return db_execute(db, embedded_query("join_roles"), error) &&
-           db_execute(db, embedded_query("restore_prepare"), error);
+    return db_execute(db, cli_query("setup/join_roles"), error) &&
+           db_execute(db, cli_query("setup/restore_prepare"), error);
 }
 
 static bool finish(struct db *db, struct error *error) {
-    return db_execute(db, embedded_query("restore_finish"), error);
+    return db_execute(db, cli_query("setup/restore_finish"), error);
 }
 
 static enum cli_exit run(struct cli *cli) {

@@ -10,7 +10,7 @@ SPRING = ["shop.BatchShapesTest", "shop.EditsTest", "shop.JobKitTest", "shop.Loo
 
 
 def test_mvn_test__runs_every_class(tmp_path):
-    for folder in ("clients/java", "tests/clients/rules", "tests/clients/jobs/java", "coordinator/report/queries"):
+    for folder in ("clients/java", "tests/clients/rules", "tests/clients/jobs/java", "coordinator/cli/appdb/queries"):
         copy(folder, tmp_path)
     mvn(tmp_path / "clients/java", "test")
     reports = [one.read_text() for one in tmp_path.glob("clients/java/tests/target/surefire-reports/*Test.txt")]

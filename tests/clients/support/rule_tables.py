@@ -16,5 +16,5 @@ def rows(table, columns):
 
 def job_table(server):
     """The words of leasectl's definition of leasehold_job."""
-    path = HERE.parents[2] / f"coordinator/report/queries/job_table{'_mysql' * (server == 'mysql')}.sql"
+    path = HERE.parents[2] / f"coordinator/cli/appdb/queries/job_table{'_mysql' * (server == 'mysql')}.sql"
     return re.sub("--.*", "", path.read_text(encoding="utf-8")).split()

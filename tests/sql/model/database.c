@@ -161,7 +161,7 @@ struct database *database_template_new(const char *conninfo, const char *sql_fol
     create(conninfo, database->name, "template0");
     PGconn *connection = connect_to(conninfo, database->name);
     run(connection, "SET client_min_messages = warning");
-    run_files(connection, sql_folder, "../coordinator/report/queries/history_create.sql");
+    run_files(connection, sql_folder, "../coordinator/cli/setup/queries/history_create.sql");
     run_files(connection, sql_folder, "migrations/V*.sql");
     run_files(connection, sql_folder, "{functions,views}/{,*/,*/*/}R__*.sql");
     run_files(connection, sql_folder, "grants.sql");

@@ -252,7 +252,7 @@ class RulesTest {
     @Test
     void aJobCreatesTheTableOfLeasectl() throws IOException {
         for (String server : SERVERS) {
-            String file = "coordinator/report/queries/job_table" + (server.equals("mysql") ? "_mysql" : "") + ".sql";
+            String file = "coordinator/cli/appdb/queries/job_table" + (server.equals("mysql") ? "_mysql" : "") + ".sql";
             assertEquals(words(Files.readString(RuleTables.ROOT.resolve(file)).replaceAll("--.*", "")),
                     words(Table.definition(Dialect.valueOf(constant(server)))));
         }
