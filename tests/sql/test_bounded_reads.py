@@ -7,6 +7,7 @@ import re
 import pytest
 
 from fileserver import GATE
+from read_counts import rows_read
 from rules import ROOT, claim, command, request
 
 BACKLOG = """
@@ -15,14 +16,6 @@ BACKLOG = """
   INSERT INTO lease.lease (kind, lease, state, holder, claim_id, fence, lease_until, check_at)
   SELECT 'settlement', 'held-' || i, 'held', 'h', gen_random_uuid(), nextval('lease.fence'), '2100-01-01', '2100-01-01'
     FROM generate_series(1, 3000) i"""
-READ = """SELECT pg_stat_get_xact_tuples_returned(indrelid) + sum(pg_stat_get_xact_tuples_returned(indexrelid))
-            FROM pg_index WHERE indrelid = %s::regclass GROUP BY indrelid"""
-
-
-def rows_read(lane, call, table="lease.lease"):
-    before = lane.value(READ, (table,))
-    call()
-    return lane.value(READ, (table,)) - before
 
 
 def report(lane, name, *values):

@@ -6,9 +6,9 @@ import re
 
 import pytest
 
+from bundle_commands import KIND, bulk, finish, states, take
 from pages import PAGES
 from rules import Meanwhile, claim, command, moment, request, waits_for_a_lock
-from test_bundles import KIND, bulk, finish, states, take
 
 
 def configure(lane, kind=KIND, **settings):

@@ -1,39 +1,15 @@
 # ctest: LABEL sql TIMEOUT 300 TAKES 3
 """What the coordinator knows of a job's calendar: the periods that are owed, reported on, closed or reopened."""
 
-import datetime
-import json
 from pathlib import Path
 
 import pytest
 
+from calendar_commands import LAST, MIDDLE, OLD, act, month, period, report
 from rules import command, resolve, start
 
 TABLE = Path(__file__).parents[1] / "clients" / "rules" / "calendars.txt"
 RULES = [[cell.strip() for cell in line.split("|")] for line in TABLE.read_text().splitlines() if line[0] != "#"]
-
-
-def month(ago):
-    today = datetime.datetime.now(datetime.UTC)
-    year, index = divmod(today.year * 12 + today.month - 1 - ago, 12)
-    return f"{year}-{index + 1:02}"
-
-
-OLD, MIDDLE, LAST = (f"pay/{month(ago)}" for ago in (3, 2, 1))
-
-
-def report(name=OLD, following=None, **fields):
-    calendar = {"every": "month", "first": month(3), "next": following or name[4:], "zone": "UTC", "late_ms": 0}
-    payload = json.dumps(calendar | fields.pop("calendar", {}))
-    return command("settlement", "report", name, holder="h1", payload=payload, **fields)
-
-
-def period(name=OLD, **fields):
-    return start(name, job="pay", afresh=True, **fields)
-
-
-def act(word, name=OLD, **fields):
-    return command("settlement", word, name, holder="ann", why="known", **fields)
 
 
 def problems(lane):

@@ -5,8 +5,8 @@ import itertools
 
 import pytest
 
+from bundle_commands import KIND, bulk, finish, opt_in, states, take
 from rules import Meanwhile, claim, command, moment, request, start, waits_for_a_lock
-from test_bundles import KIND, bulk, finish, opt_in, states, take
 
 
 def cap(lane, kind, most):

@@ -3,9 +3,9 @@
 
 import pytest
 
+from calendar_commands import LAST, MIDDLE, OLD, act, period, report
 from pages import ROOT
 from rules import command, start
-from test_calendars import LAST, MIDDLE, OLD, act, period, report
 
 BLIND, LATE = "it started over [blind_start_over]", "the sales have changed since [late_rows]"
 APPROVAL = {"code": "waiting", "why": "the result is not approved [awaiting_approval]"}

@@ -8,8 +8,8 @@ import re
 import pytest
 
 from pages import ROOT
+from read_counts import rows_read
 from rules import command, start
-from test_bounded_reads import rows_read
 
 TODAY = datetime.datetime.now(datetime.UTC).date()
 LISTED = 31  # of one job's late periods

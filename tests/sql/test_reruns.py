@@ -5,8 +5,8 @@ import json
 
 import pytest
 
+from bundle_commands import KIND, bulk, finish, opt_in, take
 from rules import Meanwhile, claim, command, moment, request, waits_for_a_lock
-from test_bundles import KIND, bulk, finish, opt_in, take
 
 
 def turn(lane, is_on=True):

@@ -8,9 +8,9 @@ from java_client import JAVA
 from kafka import JVM_QUICK
 from maven import copy, mvn
 from pages import ROOT, snippet, snippets
-from processes import Child, run
+from processes import run
+from served_programs import serve
 from services import request, state_of
-from waiting import eventually
 
 POM = """<project><modelVersion>4.0.0</modelVersion>
 <groupId>user</groupId><artifactId>user</artifactId><version>1</version><dependencies>{}</dependencies></project>"""
@@ -21,16 +21,6 @@ MAIN = "import java.util.*; import leasehold.*; class Main {{ public static void
 def place(small_place):
     small_place.coordinator().start()
     return small_place
-
-
-def serve(place, command, folder, is_done):
-    """Runs a program until `is_done(its output)`, and returns its exit status after SIGTERM."""
-    child = Child("program", command, folder / "log", env={**place.environment(), "PYTHONPATH": ""}, cwd=folder).start()
-    try:
-        eventually(lambda: child.must_run() or is_done(child.log_tail()), 90, "the program has done its work")
-    finally:
-        child.stop()
-    return child.returncode()
 
 
 def test_guides__need_at_most_ten_lines_for_a_run_and_a_worker():

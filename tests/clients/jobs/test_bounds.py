@@ -7,11 +7,10 @@ import zoneinfo
 import pytest
 
 from frameworks import leasehold, sqlalchemy, url_of
+from planned_jobs import JUNE, month
 from royalties import java_sources
 from shops import shop_on
 from spring_builds import kit, libraries, run_junit, starter
-from test_python_job import client  # noqa: F401
-from test_python_plan import JUNE, month
 
 SEOUL = zoneinfo.ZoneInfo("Asia/Seoul")
 START, END = (datetime.datetime.fromisoformat(f"{one}-01").replace(tzinfo=SEOUL) for one in (JUNE, month(0)))
@@ -29,7 +28,7 @@ def shop(request):
 class Billing:
     """There is a sale in each hour, and its id counts the hours from the period's start."""
 
-    def __init__(self, place, client, engine, name, written_in):  # noqa: F811
+    def __init__(self, place, client, engine, name, written_in):
         self.place, self.client, self.engine, self.name = place, client, engine, name
         time = sqlalchemy.Column("at", sqlalchemy.DateTime(timezone=written_in is None))
         numbers = (sqlalchemy.Column(one, sqlalchemy.Integer) for one in ("id", "amount"))
@@ -86,7 +85,7 @@ class Billing:
 
 
 @pytest.fixture(params=[0, 1], ids=["driver", "other-driver"])
-def billing(request, place, client, shop, name, monkeypatch):  # noqa: F811
+def billing(request, place, client, shop, name, monkeypatch):
     monkeypatch.setattr(leasehold._job.catch_up, "FREE_S", 3600)
     session = {"options": "-c TimeZone=UTC"} if shop.dialect == "postgresql" else {}
     engine = sqlalchemy.create_engine(url_of(shop, DRIVERS[shop.dialect][request.param]), connect_args=session)

@@ -8,9 +8,9 @@ import pytest
 
 from callers import Coordinator, caller_of
 from fixtures import folder_of
+from planned_jobs import APRIL, JUNE, MAY, month
 from rule_tables import rows
 from shops import shop_on
-from test_python_plan import APRIL, JUNE, MAY, month
 
 
 @pytest.fixture(scope="module")

@@ -7,8 +7,8 @@ import pytest
 
 from callers import KIND, WHO, caller_of
 from fixtures import folder_of
+from planned_jobs import JUNE
 from shops import shop_on
-from test_python_plan import JUNE
 
 
 @pytest.fixture(params=["postgresql", "mariadb", "mysql"])

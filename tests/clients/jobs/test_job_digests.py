@@ -10,9 +10,9 @@ import pytest
 from callers import KIND, caller_of
 from fixtures import folder_of
 from frameworks import leasehold
+from planned_jobs import JUNE
 from postgres import Database
 from shops import postgresql_shop, shop_on
-from test_python_plan import JUNE
 
 fast_digest = leasehold._basis.fast_digest
 CALENDAR = f"month {JUNE}"

@@ -8,20 +8,15 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from frameworks import leasehold, stack_of
+from job_checks import ALL_AT_60, ALL_AT_70, WAITING, WATCH, stuck
 from mysql import MARIADB, MYSQL
 from mysql_fixtures import catch_up, follow, running_server
-from pins.test_pins_failover import PostgresqlPair
+from postgresql_pair import PostgresqlPair
 from proxy import Proxy
 from royalties import CONTRACTS, TABLES, Royalties, execute, fill, java_sources, royalty_shop
 from shops import mysql_shop
 from spring_builds import kit, libraries, run_junit, starter
-from test_python_job import ALL_AT_60, ALL_AT_70, WATCH, client, stuck  # noqa: F401
 from waiting import eventually
-
-WAITING = {
-    "mysql": "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'ALTER%' AND state LIKE 'Waiting%'",
-    "postgresql": "SELECT 1 FROM pg_locks WHERE NOT granted",
-}
 
 
 @pytest.fixture(scope="module", params=["postgresql", "mariadb", "mysql"])
@@ -31,7 +26,7 @@ def shop(request, place):
 
 
 @pytest.fixture
-def job(client, shop, name):  # noqa: F811
+def job(client, shop, name):
     shop.query("UPDATE contract SET rate = 70")
     with stack_of(shop, "driver") as stack:
         yield Royalties(client, shop, stack.database, name)
@@ -60,7 +55,7 @@ def replicated(request, place):
 
 
 @pytest.mark.parametrize("is_forgotten", [False, True])
-def test_rates_that_arrive_by_replication__never_finish_at_two(client, name, replicated, monkeypatch, is_forgotten):  # noqa: F811
+def test_rates_that_arrive_by_replication__never_finish_at_two(client, name, replicated, monkeypatch, is_forgotten):
     shop, set_rates, _ = replicated
     set_rates(70)
     job = Royalties(client, shop, shop.connect, name)
@@ -82,7 +77,7 @@ def test_edit_after_the_last_chunk__does_not_block_a_job_that_cannot_discard(pla
     assert ("could not compare" in stuck(place, job)) == (job.shop.dialect == "mysql")
 
 
-def test_rates_that_arrive_by_replication__block_a_job_that_cannot_discard(client, name, replicated):  # noqa: F811
+def test_rates_that_arrive_by_replication__block_a_job_that_cannot_discard(client, name, replicated):
     shop, set_rates, _ = replicated
     set_rates(70)
     job = Royalties(client, shop, shop.connect, name)
@@ -94,7 +89,7 @@ def test_rates_that_arrive_by_replication__block_a_job_that_cannot_discard(clien
 
 @pytest.mark.parametrize("can_discard", [True, False])
 @pytest.mark.parametrize("flavor", [MARIADB, MYSQL])
-def test_table_swapped_in_the_last_chunk__never_finishes_at_two_rates(client, place, name, flavor, can_discard):  # noqa: F811
+def test_table_swapped_in_the_last_chunk__never_finishes_at_two_rates(client, place, name, flavor, can_discard):
     def pay(chunk):
         execute(chunk, "SELECT 1 FROM audit")  # takes the snapshot
         if chunk.position == 3 and not shop.query("SHOW TABLES LIKE 'old'"):

@@ -3,7 +3,7 @@
 
 import pytest
 
-import test_spring_job
+import spring_job_runner
 from frameworks import stack_of
 from royalties import royalty_shop
 from test_python_job import *  # noqa: F403
@@ -24,4 +24,4 @@ def stack(shop):
 
 
 def test_spring(place, request, postgres, shop):
-    test_spring_job.check(place, request, postgres, shop, 3)
+    spring_job_runner.check(place, request, postgres, shop, 3)

@@ -8,12 +8,11 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from frameworks import django, leasehold, sqlalchemy, stack_of
+from job_checks import WAITING
+from planned_jobs import JUNE, MAY, WHO, month, since
 from royalties import execute, java_sources, royalty_shop
 from shops import shop_on
 from spring_builds import kit, libraries, run_junit, starter
-from test_job_verdicts import WAITING
-from test_python_job import client  # noqa: F401
-from test_python_plan import JUNE, MAY, WHO, month, since
 from waiting import eventually
 
 TABLES = [
@@ -39,7 +38,7 @@ def shop(request):
 class Bills:
     """Each period has two bills, at its first and its last second in UTC, with a line each."""
 
-    def __init__(self, client, shop, database, name):  # noqa: F811
+    def __init__(self, client, shop, database, name):
         self.client, self.shop, self.database, self.name, self.rate = client, shop, database, name, 70
 
     def pay(self, chunk):
@@ -72,7 +71,7 @@ class Bills:
 
 
 @pytest.fixture(params=["driver", "django"])
-def job(request, client, shop, name):  # noqa: F811
+def job(request, client, shop, name):
     shop.query("DELETE FROM line")
     shop.query("DELETE FROM bill")
     with stack_of(shop, request.param) as stack:
@@ -131,7 +130,7 @@ def test_row_that_is_being_paid__is_waited_for_and_kept(place, job):
     assert job.rates() == [70] * 4
 
 
-def test_keep__must_name_a_table_of_the_output(client, name):  # noqa: F811
+def test_keep__must_name_a_table_of_the_output(client, name):
     with pytest.raises(ValueError, match="invalid keep"):
         client.settle(name, month(1), print, reads=[], output="bill.m", keep="line WHERE paid", database=print)
 

@@ -6,8 +6,8 @@ import secrets
 import pytest
 
 from callers import caller_of
+from planned_jobs import JUNE
 from shops import shop_on
-from test_python_plan import JUNE
 
 
 @pytest.mark.parametrize("language", ["python", "java"])

@@ -13,34 +13,14 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from frameworks import client_of, django, leasehold, sqlalchemy, stack_of
-from leasectl import DATA, PERMISSION, YES, Leasectl, all_problems
-from royalties import CONTRACTS, Royalties, execute, royalty_shop
+from job_checks import ALL_AT_60, ALL_AT_70, WATCH, only, stuck
+from leasectl import DATA, PERMISSION, YES, Leasectl
+from royalties import Royalties, execute
 from services import result_of, state_of
 from shops import Shop
 from waiting import eventually
 
 Outcome = leasehold.Outcome
-ALL_AT_70, ALL_AT_60 = (CONTRACTS, CONTRACTS, {70}), (CONTRACTS, CONTRACTS, {60})
-WATCH = "SELECT total FROM sales"
-slow = pytest.mark.slow
-
-
-@pytest.fixture(scope="module", params=["postgresql", pytest.param("any_mysql", marks=slow)])
-def shop(request, place):
-    with royalty_shop(request.param, request, place) as shop:
-        yield shop
-
-
-@pytest.fixture(scope="module")
-def client(place):
-    with client_of(place) as client:
-        yield client
-
-
-@pytest.fixture(params=["django", pytest.param("sqlalchemy", marks=slow), pytest.param("driver", marks=slow)])
-def stack(request, shop):
-    with stack_of(shop, request.param) as stack:
-        yield stack
 
 
 @pytest.fixture
@@ -49,18 +29,9 @@ def job(client, shop, stack, name):
     return Royalties(client, shop, stack.database, name)
 
 
-def only(stack, *kinds):
-    if type(stack).__name__ not in kinds:
-        pytest.skip("the other stacks cannot do that")
-
-
 def operate(place, job, *words):
     where = ["--app-database", job.shop.url or place.database.uri()]
     place.ctl(words[0], f"settlement/{job.run}", *words[1:], "--actor", "ann", "--reason", "a test", *where)
-
-
-def stuck(place, job):
-    return " ".join(str(row) for row in all_problems(Leasectl.of(place)) if job.name in row["subject"])
 
 
 def test_finished_period__returns_without_the_coordinator(place, job):
@@ -185,7 +156,7 @@ def test_rows_in_use__queues_and_then_shows_in_stuck(place, job, caplog):
         assert (queued.result(), stuck(place, job)) == (Outcome.FINISHED, "")
 
 
-@slow
+@pytest.mark.slow
 def test_open_edit__shows_in_stuck(place, job):
     with contextlib.closing(job.shop.connect()) as editor:
         editor.cursor().execute("BEGIN")

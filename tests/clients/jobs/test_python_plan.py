@@ -17,71 +17,17 @@ import pytest
 
 from applications import python
 from frameworks import Driver, client_of, leasehold
-from royalties import CONTRACTS, Royalties, execute
+from job_checks import ALL_AT_60, ALL_AT_70, only
+from planned_jobs import APRIL, JUNE, MAY, WHO, Calendar, Outcome, Planned, month, since
+from royalties import CONTRACTS, execute
 from services import state_of
-from test_python_job import ALL_AT_60, ALL_AT_70, client, only, shop, stack  # noqa: F401
 from waiting import eventually
 
-Outcome, Calendar = leasehold.Outcome, leasehold.Calendar
 NOTHING = (0, 0, set())
-WHO = ("--actor", "ann", "--reason", "a test")
-
-
-def month(ago):
-    today = datetime.datetime.now(datetime.UTC)
-    year, index = divmod(today.year * 12 + today.month - 1 - ago, 12)
-    return f"{year}-{index + 1:02}"
-
-
-def since(ago, **options):
-    return Calendar("month", **{"first": month(ago), "zone": "UTC", "late_after": 0} | options)
-
-
-JUNE, MAY, APRIL = map(month, (1, 2, 3))  # if this is July
-
-
-class Planned(Royalties):
-    """It writes the period in the column `job`, and declares that as its output."""
-
-    def __init__(self, place, *more):
-        super().__init__(*more)
-        self.place, self.bonus = place, 0
-
-    def pay(self, chunk):
-        self.positions.append(chunk.position)
-        share = f"id > {chunk.position} AND MOD(id, {chunk.parts}) = {chunk.part}"
-        page = execute(chunk, f"SELECT id, rate FROM contract WHERE {share} ORDER BY id LIMIT {self.size}")
-        rows = [f"('{chunk.period}', {contract}, {rate + self.bonus}, {chunk.fence})" for contract, rate in page]
-        if rows:
-            execute(chunk, f"INSERT INTO settled VALUES {', '.join(rows)}")
-        self.hooks.pop(chunk.position, lambda _: None)(chunk)
-        return page[-1][0] if page else leasehold.DONE
-
-    def __call__(self, work=None, period=None, **options):
-        return super().__call__(work, period or since(1), **{"output": "settled.job"} | options)
-
-    def paid(self, period=JUNE):
-        rows = self.shop.query(f"SELECT contract_id, rate FROM settled WHERE job = '{period}'")
-        return len(rows), len({contract for contract, _ in rows}), {rate for _, rate in rows}
-
-    def operate(self, command, *words, period=JUNE, ok=(0,)):
-        where = ["--app-database", self.shop.url or self.place.database.uri()]
-        return self.place.ctl(command, f"settlement/{self.name}/{period}", *words, *WHO, *where, ok=ok)
-
-    def problems(self):
-        query = "SELECT split_part(lease, '/', 2), problem || ': ' || advice FROM lease.run_problems"
-        return dict(self.place.database.query(f"{query} WHERE starts_with(lease, %s)", [f"{self.name}/"]))
-
-    def check_started_over_cleanly(self, period=JUNE):
-        """MariaDB by default does not say which tables a chunk has written, and neither does a plain driver."""
-        is_blind = self.has_plain_driver and self.shop.dialect == "mysql"
-        is_blind = is_blind and self.shop.query("SELECT @@performance_schema") == [(0,)]
-        found = {one: "could not see which tables" in text for one, text in self.problems().items()}
-        assert found == ({period: True} if is_blind else {})
 
 
 @pytest.fixture
-def job(place, client, shop, stack, name):  # noqa: F811
+def job(place, client, shop, stack, name):
     for statement in ("UPDATE contract SET rate = 70", "DELETE FROM settled", "DELETE FROM audit"):
         shop.query(statement)
     job = Planned(place, client, shop, stack.database, name)
@@ -153,7 +99,7 @@ def test_calendar__bounds_only_the_first_call(job, monkeypatch):
     assert (job(period=since(5)), job.paid(), job.problems()) == (Outcome.FINISHED, ALL_AT_70, {})
 
 
-def test_chunk__identifies_its_server_once(job, stack, monkeypatch):  # noqa: F811
+def test_chunk__identifies_its_server_once(job, stack, monkeypatch):
     only(stack, "Django")
     drivers, counts, describe = [], [], leasehold._db.sql.describe
     monkeypatch.setattr(leasehold._db.sql, "describe", lambda driver: drivers.append(driver) or describe(driver))
@@ -161,7 +107,7 @@ def test_chunk__identifies_its_server_once(job, stack, monkeypatch):  # noqa: F8
     assert (job(), counts[1] - counts[0]) == (Outcome.FINISHED, 2)
 
 
-def test_nothing_owed__costs_the_same_queries_after_ten_years(job, stack, monkeypatch):  # noqa: F811
+def test_nothing_owed__costs_the_same_queries_after_ten_years(job, stack, monkeypatch):
     only(stack, "Django")
     today, queries, rows = datetime.datetime.now(datetime.UTC).date(), [], leasehold._db.sql.rows
     monkeypatch.setattr(leasehold._db.sql, "rows", lambda *more: queries.append(more[1]) or rows(*more))
@@ -544,7 +490,7 @@ def test_second_job__waits_for_the_first_and_never_starts_over(job):
 
 
 @pytest.mark.parametrize("is_half_paid", [False, True])
-def test_new_sqlite_file__begins_again(client, name, tmp_path, is_half_paid):  # noqa: F811
+def test_new_sqlite_file__begins_again(client, name, tmp_path, is_half_paid):
     def pay(chunk):
         chunk.connection.execute("INSERT INTO payout VALUES (?)", [chunk.period])
         return leasehold.DONE
@@ -560,7 +506,7 @@ def test_new_sqlite_file__begins_again(client, name, tmp_path, is_half_paid):  #
     assert settle("second.db") == [(MAY,), (JUNE,)]
 
 
-def test_second_trial__that_is_killed_goes_on_but_a_later_loss_is_no_trial(client, name, tmp_path, monkeypatch):  # noqa: F811
+def test_second_trial__that_is_killed_goes_on_but_a_later_loss_is_no_trial(client, name, tmp_path, monkeypatch):
     def settle(file, is_killed=False):
         def pay(chunk):
             chunk.connection.execute("INSERT INTO payout VALUES (?)", [chunk.period])
@@ -630,7 +576,7 @@ with leasehold.Client(database=lambda: {driver}.connect(**{login!r})) as client:
 
 
 @pytest.mark.parametrize("has_handler", [False, True])
-def test_sigterm__stops_the_job_at_its_next_chunk_and_thaws_the_rows(place, job, stack, has_handler):  # noqa: F811
+def test_sigterm__stops_the_job_at_its_next_chunk_and_thaws_the_rows(place, job, stack, has_handler):
     only(stack, "Django")
     driver = "pymysql" if job.shop.dialect == "mysql" else "psycopg2"
     program = TERMINATED.format(driver=driver, login=job.shop.login, has_handler=has_handler)

@@ -7,18 +7,17 @@ import secrets
 import pytest
 
 from frameworks import leasehold, stack_of
+from other_writes import CREDIT, doing
+from planned_jobs import Planned, since
 from royalties import execute, royalty_shop
 from shops import Shop, shop_on
-from test_python_job import client  # noqa: F401
-from test_python_plan import Planned, since
-from test_python_tables import CREDIT, doing
 
 FINISHED = leasehold.Outcome.FINISHED
 RATES = "SELECT rate FROM contract"
 
 
 @pytest.fixture
-def new_job(request, place, client, name):  # noqa: F811
+def new_job(request, place, client, name):
     def create(server, framework, privileges=None):
         shop = own = stopping.enter_context(royalty_shop(server, request, place))
         if privileges:

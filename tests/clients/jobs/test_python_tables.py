@@ -9,16 +9,15 @@ import secrets
 import pytest
 
 from frameworks import leasehold, stack_of
+from job_checks import ALL_AT_60, ALL_AT_70, stuck
 from mysql import MARIADB
 from mysql_fixtures import running_server
+from other_writes import CREDIT, MARIADB_OPTIONS, doing
+from planned_jobs import JUNE, MAY, Planned, since
 from royalties import CONTRACTS, execute, fill, royalty_shop
 from shops import Shop, mysql_shop
-from test_python_job import ALL_AT_60, ALL_AT_70, client, stuck  # noqa: F401
-from test_python_plan import JUNE, MAY, Planned, since
 
 Outcome, slow = leasehold.Outcome, pytest.mark.slow
-MARIADB_OPTIONS = ("--performance_schema=ON", "--performance_schema_instrument=wait/lock/metadata/sql/mdl=ON")
-CREDIT = "UPDATE wallet SET balance = balance + 1"
 TABLES = [
     "CREATE TABLE exchange (factor int)",
     "CREATE VIEW factors AS SELECT factor FROM exchange",
@@ -45,7 +44,7 @@ def shop(request, place):
 
 
 @pytest.fixture
-def job(place, client, shop, name):  # noqa: F811
+def job(place, client, shop, name):
     for statement in (
         "UPDATE contract SET rate = 70",
         "DELETE FROM settled",
@@ -56,15 +55,6 @@ def job(place, client, shop, name):  # noqa: F811
     with stack_of(shop, "django") as stack:
         yield Planned(place, client, shop, stack.database, name)
     place.ctl("retire", f"settlement/{name}", "--actor", "ann", "--reason", "stuck shows only five", ok=(0, 1))
-
-
-def doing(job, *statements):
-    def work(chunk):
-        for statement in statements:
-            execute(chunk, statement)
-        return job.pay(chunk)
-
-    return work
 
 
 def reported(job):

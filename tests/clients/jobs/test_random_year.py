@@ -25,6 +25,7 @@ import pytest
 from applications import python
 from bank import Bank
 from java_client import JAVA
+from job_hosts import LIMIT_S, SEED, TTL_S, Site
 from kafka import JVM_QUICK
 from leasectl import YES, Leasectl
 from mysql import MARIADB, MYSQL
@@ -34,7 +35,6 @@ from postgres import Postgres
 from shops import mysql_shop, postgresql_shop
 from spring_builds import OPTIONAL, compile_java, join, libraries, starter
 from system import temporary_folder
-from test_random_jobs import LIMIT_S, SEED, TTL_S, Site
 from waiting import eventually
 
 HERE = Path(__file__).with_name("year")

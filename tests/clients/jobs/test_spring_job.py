@@ -3,25 +3,10 @@
 
 import pytest
 
-from java_client import jdbc_url
-from royalties import java_sources, royalty_shop
-from spring_builds import kit, libraries, run_junit, starter
+from royalties import royalty_shop
+from spring_job_runner import check, junit
 
-TESTS = {"JobTest": 26, "BatchTest": 11, "BatchTest$Apart": 13}
 slow = pytest.mark.slow
-
-
-def junit(boot, classes, environment):
-    return run_junit(java_sources(boot), starter() + kit() + libraries(boot), classes, environment)
-
-
-def check(place, request, postgres, shop, boot, classes=tuple(TESTS)):
-    metadata = postgres.create_database()
-    request.addfinalizer(metadata.drop)
-    environment = {"DATABASE": shop.jdbc_url, "BATCH_DATABASE": jdbc_url(metadata.conninfo)}
-    environment |= {"APP_DATABASE": shop.url or place.database.uri(), "LEASECTL": str(place.program("leasectl"))}
-    environment["HAS_PINS"] = str(shop.url is not None)
-    assert junit(boot, classes, environment | place.environment()) == sum(TESTS.get(one, 1) for one in classes)
 
 
 @pytest.mark.repeats

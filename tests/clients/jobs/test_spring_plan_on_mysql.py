@@ -5,10 +5,10 @@ import pytest
 
 from mysql import MARIADB
 from mysql_fixtures import running_server
+from other_writes import MARIADB_OPTIONS
 from royalties import CONTRACTS, fill
 from shops import mysql_shop
-from test_python_tables import MARIADB_OPTIONS
-from test_spring_plan import check, check_on
+from spring_plan_runner import check, check_on
 
 
 @pytest.mark.parametrize(

@@ -9,54 +9,12 @@ import uuid
 import pytest
 
 from frameworks import django, leasehold, stack_of
+from rehearsed_models import MODELS, Log, Payout, Receipt, Sale, Summary, Wallet, models, shop_with_models
 from royalties import execute
-from shops import shop_on
 
-models, slow = django.db.models, pytest.mark.slow
+slow = pytest.mark.slow
 SALES, PAGE = 14, 4
 JUNE = leasehold.Calendar("month", first="2026-06", zone="Asia/Seoul")
-
-
-class Table(models.Model):
-    class Meta:
-        abstract, app_label = True, "market"
-
-
-class Wallet(Table):
-    balance = models.DecimalField(max_digits=12, decimal_places=2, default=0)
-    version = models.IntegerField(default=0)
-
-
-class Sale(Table):
-    wallet = models.ForeignKey(Wallet, models.PROTECT)
-    amount = models.IntegerField()
-    settled_in = models.CharField(max_length=7, null=True)
-
-
-class Payout(Table):
-    period = models.CharField(max_length=7)
-    sale = models.ForeignKey(Sale, models.PROTECT)
-    amount = models.IntegerField()
-    reference = models.UUIDField(default=uuid.uuid4)
-    created_at = models.DateTimeField(auto_now_add=True)
-
-
-class Receipt(Table):
-    id = models.UUIDField(primary_key=True, default=uuid.uuid4)
-    period = models.CharField(max_length=7)
-    payout = models.ForeignKey(Payout, models.CASCADE)
-
-
-class Summary(Table):
-    period = models.CharField(max_length=7)
-    total = models.IntegerField()
-
-
-class Log(Table):
-    text = models.CharField(max_length=40)
-
-
-MODELS = (Wallet, Sale, Payout, Receipt, Summary, Log)
 
 
 class Shape:
@@ -222,14 +180,6 @@ class Market:
 @pytest.fixture(scope="module", params=["sqlite", pytest.param("postgresql", marks=slow)])
 def shop(request):
     yield from shop_with_models(request)
-
-
-def shop_with_models(request):
-    with shop_on(request.param, request) as shop, stack_of(shop, "django") as stack:
-        with stack.connection.schema_editor() as editor:
-            for model in MODELS:
-                editor.create_model(model)
-        yield shop
 
 
 @pytest.fixture

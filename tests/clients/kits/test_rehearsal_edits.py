@@ -1,7 +1,6 @@
 # ctest: LABEL clients,slow TIMEOUT 900 TAKES 150
 """The rehearsal's edits: jobs that pay at two rates after an edit, and correct ones that look alike."""
 
-import contextlib
 import datetime
 import functools
 import sys
@@ -9,35 +8,13 @@ import sys
 import pytest
 
 from frameworks import leasehold, stack_of
+from rehearsed_tables import filled_shop
 from royalties import execute
-from shops import run_on, shop_on
-
-TABLES = {
-    "fee": "rate decimal(3, 2) CHECK (rate <= 0.5), weight float",
-    "sale": "id int PRIMARY KEY, amount int, settled int",
-    "bill": "id int, period varchar(7), amount decimal(9, 2), deleted int",
-    "line": "bill_id int, amount int",
-    "total": "period varchar(7), amount int",
-}
 
 
 @pytest.fixture(scope="module", params=["sqlite", "postgresql"])
 def shop(request):
     yield from filled_shop(request)
-
-
-def filled_shop(request):
-    """Its inputs are filled once: a reset restores only what the job writes."""
-    with shop_on(request.param, request) as shop, contextlib.closing(shop.connect()) as connection:
-        shop.query = functools.partial(run_on, connection)
-        for name, columns in TABLES.items():
-            shop.query(f"CREATE TABLE {name} ({columns})")
-        shop.query("INSERT INTO fee VALUES (0.5, 0.1)")
-        for number in range(1, 5):
-            shop.query(f"INSERT INTO contract (id, rate) VALUES ({number}, 70)")
-            shop.query(f"INSERT INTO sale VALUES ({number}, 100, 0)")
-        shop.query("CREATE VIEW fees AS SELECT rate FROM fee")
-        yield shop
 
 
 class Books:

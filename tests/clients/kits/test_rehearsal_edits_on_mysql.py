@@ -3,8 +3,8 @@
 
 import pytest
 
+from rehearsed_tables import filled_shop
 from test_rehearsal_edits import *  # noqa: F403
-from test_rehearsal_edits import filled_shop
 
 pytestmark = pytest.mark.repeats
 

@@ -3,8 +3,8 @@
 
 import pytest
 
+from rehearsed_models import shop_with_models
 from test_rehearsal import *  # noqa: F403
-from test_rehearsal import shop_with_models
 
 pytestmark = pytest.mark.repeats
 

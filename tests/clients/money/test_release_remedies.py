@@ -7,8 +7,8 @@ import pytest
 
 from bank import ACCOUNT
 from payers import KIND
+from sealed_months import PAID, PAYEES, WHO, enqueued, received, sealed
 from services import result_of
-from test_release import PAID, PAYEES, WHO, enqueued, received, sealed
 from waiting import eventually
 
 

@@ -3,7 +3,7 @@
 
 from leasectl import NO, YES
 from payers import KIND
-from test_release import WHO, sealed
+from sealed_months import WHO, sealed
 from waiting import eventually
 
 CURRENCY = {"seal": ["SUBSTR(payee, 4)", "amount"], "currency": "SUBSTR(payee, 1, 3)"}

@@ -6,7 +6,7 @@ import json
 import pytest
 
 from payers import KIND
-from test_release import WHO, sealed
+from sealed_months import WHO, sealed
 from waiting import eventually
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from frameworks import leasehold
 from holders import JavaHolder, PythonHolder
-from python.test_python_pins import is_editable
+from pinned_rows import is_editable
 from services import result_of
 from shops import edit, pay, shop_on
 

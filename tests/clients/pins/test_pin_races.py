@@ -1,24 +1,8 @@
 # ctest: LABEL clients TIMEOUT 900 TAKES 15
 """A sample of test_pin_races_in_full.py, on MariaDB and a PostgreSQL database apart from the coordinator's."""
 
-import pytest
-
-from frameworks import client_of
 from holders import PythonHolder
 from races import Race, interleave, interleavings, new_chance
-from shops import shop_on
-
-
-@pytest.fixture(scope="module", params=["postgresql", "mariadb"])
-def shop(request, place):
-    with shop_on(request.param, request) as shop:
-        yield shop.guard(place)
-
-
-@pytest.fixture(scope="module")
-def client(place):
-    with client_of(place) as client:
-        yield client
 
 
 def test_interleavings__let_no_edit_pass(client, shop):

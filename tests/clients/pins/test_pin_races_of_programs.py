@@ -7,11 +7,10 @@ import pytest
 
 from holders import JavaHolder, ScriptHolder
 from races import Race, interleave, interleavings, new_chance
-from test_pin_races import client, shop  # noqa: F401
 
 
 @pytest.fixture(scope="module", params=["java", "script"])
-def program(request, place, shop):  # noqa: F811
+def program(request, place, shop):
     if request.param == "script":
         yield ScriptHolder(place, shop)
     else:
@@ -19,15 +18,15 @@ def program(request, place, shop):  # noqa: F811
             yield holder
 
 
-def test_program__lets_no_edit_pass(program, shop):  # noqa: F811
+def test_program__lets_no_edit_pass(program, shop):
     chance = new_chance()
     interleave(program, shop, chance.sample(interleavings(shop), 80), chance)
 
 
-def test_program__commits_no_result_over_changed_rows(program, client, shop):  # noqa: F811
+def test_program__commits_no_result_over_changed_rows(program, client, shop):
     Race(program, client, shop, new_chance()).play(lambda race: race.has_seen(200)).check()
 
 
-def test_program__commits_wrong_results_without_verify(program, client, shop):  # noqa: F811
+def test_program__commits_wrong_results_without_verify(program, client, shop):
     with shop.without_verify():
         assert Race(program, client, shop, new_chance()).play(Race.wrong_claims).wrong_claims()

@@ -12,31 +12,15 @@ from frameworks import client_of, leasehold, stack_of
 from holders import ScriptHolder, StoppedError
 from mysql import MysqlDatabase
 from mysql_fixtures import catch_up, chosen_flavor, follow, running_server
-from postgres import Database
+from pinned_rows import SHORT_S, is_editable
+from postgresql_pair import PostgresqlPair
 from proxy import Proxy
-from python.test_python_pins import SHORT_S, is_editable
-from servers import Server
 from services import result_of, state_of
-from shops import Shop, edit, mysql_shop, pay, postgresql_shop
-from system import temporary_folder
+from shops import Shop, edit, mysql_shop, pay
 from waiting import eventually
 
 CONTRACT = 10
 DURABLE = "--sync-binlog=1"  # not MariaDB's default, with which a restart loses the pins
-
-
-class PostgresqlPair:
-    def __init__(self, servers):
-        folder = servers.enter_context(temporary_folder(in_memory=True))
-        self.primary = Server(f"{folder}/primary").start()
-        servers.callback(self.primary.kill)
-        self.replica = self.primary.follower("replica", f"{folder}/replica")
-        servers.callback(self.replica.kill)
-        database = self.primary.create_database()
-        self.old, self.new = postgresql_shop(database), postgresql_shop(Database(self.replica, database.name))
-
-    def stop_replicating(self):
-        self.replica.has_followed(self.primary).promote()
 
 
 class MysqlPair:

@@ -7,11 +7,11 @@ import functools
 
 import pytest
 
-from frameworks import asyncpg, client_of, leasehold, psycopg, sqlalchemy, url_of
+from async_stacks import STACKS, Stack
+from frameworks import client_of, leasehold, sqlalchemy
 from services import result_of, state_of
 from shops import edit, pay, shop_on
 
-STACKS = ["asyncpg", "psycopg", "sqlalchemy+asyncpg", "sqlalchemy+psycopg"]
 on_each = pytest.mark.parametrize("stack", STACKS)
 
 
@@ -19,37 +19,6 @@ class Payout(sqlalchemy.orm.declarative_base()):
     __tablename__ = "payout"
     contract_id = sqlalchemy.Column(sqlalchemy.Integer, primary_key=True)
     rate = sqlalchemy.Column(sqlalchemy.Integer)
-
-
-class Stack:
-    def __init__(self, shop, name):
-        self.is_session = "+" in name
-        if self.is_session:
-            url = url_of(shop, name.replace("sqlalchemy", "postgresql"))
-            self.database = sqlalchemy.ext.asyncio.create_async_engine(url)
-        else:
-            connect = asyncpg.connect if name == "asyncpg" else psycopg.AsyncConnection.connect
-            self.database = functools.partial(connect, shop.url or url_of(shop, "postgresql").render_as_string(False))
-
-    async def __aenter__(self):
-        self.connection = (
-            sqlalchemy.ext.asyncio.AsyncSession(self.database) if self.is_session else await self.database()
-        )
-        return self
-
-    async def __aexit__(self, *_):
-        await self.connection.close()
-        if self.is_session:
-            await self.database.dispose()
-
-    def transaction(self, lease):
-        return self.connection.begin() if self.is_session else lease.atransaction(self.connection)
-
-    def own_transaction(self):
-        return self.connection.begin() if self.is_session else self.connection.transaction()
-
-    async def execute(self, statement):
-        await self.connection.execute(sqlalchemy.text(statement) if self.is_session else statement)
 
 
 def awaited(test):

@@ -7,9 +7,9 @@ import sys
 
 import pytest
 
+from fenced_shops import fenced_shop
 from frameworks import client_of, django, leasehold, stack_of
 from services import result_of, state_of
-from shops import shop_on
 
 INSERT = "INSERT INTO payout VALUES ({}, 70, {})"
 SECOND_PROCESS = "import {driver}; c = {driver}.connect(**{login}); c.cursor().execute({insert!r}); c.commit()"
@@ -21,15 +21,6 @@ class Payout(django.db.models.Model):
 
     class Meta:
         app_label, db_table = "fenced", "payout"
-
-
-def fenced_shop(server, request, place):
-    with shop_on(server, request) as shop:
-        shop.query("DROP TABLE payout")
-        shop.query("CREATE TABLE payout (contract_id int, rate int, fence bigint NOT NULL)")
-        shop.guard(place)
-        place.ctl("guard", "fence", "payout", "--column", "fence", "--app-database", shop.url)
-        yield shop
 
 
 @pytest.fixture(scope="module", params=["postgresql", pytest.param("mariadb", marks=pytest.mark.slow)])

@@ -3,8 +3,8 @@
 
 import pytest
 
+from fenced_shops import fenced_shop
 from test_python_fenced import *  # noqa: F403
-from test_python_fenced import fenced_shop
 
 pytestmark = pytest.mark.repeats
 

@@ -3,9 +3,9 @@
 
 from applications import python
 from frameworks import client_of, stack_of, url_of
-from installed.test_installed_clients import serve
 from pages import snippet, snippets
 from processes import run
+from served_programs import serve
 from services import result_of, state_of
 from shops import shop_on
 

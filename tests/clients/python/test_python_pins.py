@@ -11,14 +11,14 @@ from datetime import UTC, datetime
 
 import pytest
 
+from async_stacks import STACKS, Stack
 from frameworks import client_of, leasehold, stack_of
-from python.test_python_asyncio import STACKS, Stack
+from pinned_rows import SHORT_S, is_editable
 from races import pin_outcomes
 from services import result_of, state_of
 from shops import edit, pay, run_on, shop_on
 from waiting import eventually
 
-SHORT_S = 6
 NUMBERS = itertools.count()
 
 
@@ -64,16 +64,6 @@ def start(client, name, contract):
         return client.run("settlement", name, resources or [f"contract/{contract}"], database=stack.database, **options)
 
     return start
-
-
-def is_editable(shop, statement):
-    try:
-        shop.query(statement)
-    except Exception as error:
-        if not leasehold.RowLeased.find(error):
-            raise
-        return False
-    return True
 
 
 def only(dialect, shop):

@@ -3,9 +3,9 @@
 
 import pytest
 
+from integrations_runner import junit
 from java_client import jdbc_url
 from spring_builds import mysql_jdbc_url
-from test_spring_integrations import junit
 
 CONTRACT = "CREATE TABLE contract (name varchar(100) PRIMARY KEY, rate int NOT NULL)"
 PAYOUT = "CREATE TABLE payout (id serial PRIMARY KEY, name varchar(100))"

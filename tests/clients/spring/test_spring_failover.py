@@ -8,11 +8,11 @@ import pytest
 
 from applications import Application
 from java_client import jdbc_url
-from pins.test_pins_failover import PostgresqlPair
 from postgres import Database
+from postgresql_pair import PostgresqlPair
 from proxy import Proxy
 from services import result_of
-from test_spring_pins import TABLES
+from spring_pins import TABLES
 
 
 @pytest.fixture(name="cluster")

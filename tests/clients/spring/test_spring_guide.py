@@ -9,7 +9,6 @@ from http.client import HTTPConnection
 
 import pytest
 
-from conformance.test_client_tls import PASSWORD, authority, kafka  # noqa: F401
 from fixtures import folder_of
 from harness import Place
 from java_client import JAVA, jdbc_url
@@ -17,6 +16,7 @@ from kafka import JVM_QUICK
 from leasectl import small_topics
 from pages import snippets
 from processes import Child, free_port
+from secured_kafka import PASSWORD, authority, kafka  # noqa: F401
 from services import result_of, state_of
 from shops import postgresql_shop
 from spring_builds import CLIENTS, compile_java, join, libraries, starter

@@ -3,8 +3,8 @@
 
 import pytest
 
-from test_spring_connections import check
-from test_spring_digests import check_text
+from connections_runner import check
+from digest_texts import check_text
 
 pytestmark = pytest.mark.repeats
 

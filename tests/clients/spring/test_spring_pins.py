@@ -10,13 +10,9 @@ from applications import SHORT_S, Application
 from java_client import jdbc_url
 from services import result_of, state_of
 from spring_builds import mysql_jdbc_url
+from spring_pins import TABLES, outlasts_renewals
 from waiting import eventually
 
-TABLES = [
-    "CREATE TABLE contract (name varchar(100) PRIMARY KEY, rate int NOT NULL)",
-    "CREATE TABLE payout (name varchar(100), part int, rate int)",
-    "CREATE TABLE album (id int PRIMARY KEY, rate int NOT NULL)",
-]
 ALBUMS = 25000
 
 
@@ -113,14 +109,6 @@ def test_verify__stops_the_commit_of_a_revoked_run_that_the_coordinator_still_re
         app.query(f"{'CALL' if app.is_mysql else 'SELECT'} lease_guard.revoke_pin(%s)", [f"settlement/{name}"])
         assert app.can_edit("contract", name)
     assert (answer["error"], app.rates(name), state_of(place, name)) == ("LeaseLost", [], "free")
-
-
-def outlasts_renewals(place, app, name, form):
-    with app.waiting(name, f"run({form}(pay wait))", ttl=9) as answer:
-        expiries = set()
-        query = "SELECT lease_until FROM lease.lease WHERE lease = %s"
-        eventually(lambda: expiries.add(place.database.value(query, [name])) or len(expiries) > 2, every=0.2)
-    assert (answer["error"], app.rates(name)) == (None, [70]), answer
 
 
 @pytest.mark.parametrize("form", ["repeatable", "serializable"])

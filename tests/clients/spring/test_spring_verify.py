@@ -3,7 +3,7 @@
 
 from applications import Application
 from services import result_of, wait_for_state
-from test_spring_pins import outlasts_renewals
+from spring_pins import outlasts_renewals
 
 
 def test_coordinators_database__is_verified_without_a_pin(place, name):

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor, wait
 import pytest
 
 from label import EDITS
-from test_pins import TYPE, Pin, fixture_application, fixture_editor, fixture_lane, fixture_open_session  # noqa: F401
+from standalone_pins import TYPE, Pin, fixture_application, fixture_editor, fixture_lane, fixture_open_session  # noqa: F401
 
 TRIES = 30
 

@@ -10,7 +10,7 @@ import pytest
 from contracts import code_of, edit, run_over
 from label import EDITS, LEVELS, ONE, begin
 from postgres import program_folder
-from test_pins import Pin, fixture_application, fixture_lane, fixture_open_session  # noqa: F401
+from standalone_pins import Pin, fixture_application, fixture_lane, fixture_open_session  # noqa: F401
 
 TABLES = """
 CREATE TABLE payout (n int UNIQUE, state text, fence bigint);

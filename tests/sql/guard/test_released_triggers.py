@@ -11,7 +11,7 @@ import pytest
 import label
 import release
 from contracts import code_of, edit
-from test_pins import GUARD, TYPE, Pin
+from standalone_pins import GUARD, TYPE, Pin
 
 TABLES = f"""{label.TABLES}
 CREATE TABLE fee (id int, contract_id bigint, pct int);

@@ -1,7 +1,7 @@
 # ctest: LABEL lifecycle,slow TIMEOUT 900 TAKES 150
 """A mistaken deletion of more rows than a forwarder sends ahead. It takes 20,000 cancels, so no sanitizer runs it."""
 
-from test_outbox_actions import check_withdrawal
+from withdrawals import check_withdrawal
 
 
 def test_withdraw__saves_a_full_window_and_the_rows_behind_it(place, app, client):

@@ -1,0 +1,20 @@
+"""An application's PostgreSQL server with a standby."""
+
+from postgres import Database
+from servers import Server
+from shops import postgresql_shop
+from system import temporary_folder
+
+
+class PostgresqlPair:
+    def __init__(self, servers):
+        folder = servers.enter_context(temporary_folder(in_memory=True))
+        self.primary = Server(f"{folder}/primary").start()
+        servers.callback(self.primary.kill)
+        self.replica = self.primary.follower("replica", f"{folder}/replica")
+        servers.callback(self.replica.kill)
+        database = self.primary.create_database()
+        self.old, self.new = postgresql_shop(database), postgresql_shop(Database(self.replica, database.name))
+
+    def stop_replicating(self):
+        self.replica.has_followed(self.primary).promote()
