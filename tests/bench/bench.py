@@ -260,7 +260,7 @@ def main():
     parser.add_argument("--only", nargs="+", choices=sorted(PARTS), help=f"these parts only (without it: all but {', '.join(BY_NAME)})")
     parser.add_argument("--rounds", type=int, help="how often the sides of a ratio take turns (3)")
     parser.add_argument("--contracts", type=int, help="the size of a settlement, and the items of items_vs_release (100000)")
-    earnest.add_argument("--case", default="", help="of the examples, only those with this in their label, such as 'Django on MySQL'")
+    earnest.add_argument("--case", default="", help="of the examples and settlements, only those with this in their label, such as 'Django on MySQL'")
     parser.add_argument("--release", choices=release.VERSIONS, help="the release to compare with (the latest)")
     options = parser.parse_args()
     sizes = Sizes(options.smoke)

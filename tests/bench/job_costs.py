@@ -163,6 +163,8 @@ def settlements(bench):
             shop = fill(create(), place, contracts)
             for framework in (django, spring):
                 label = f"{framework.__name__.title()} on {server}"
+                if bench.sizes.case not in label:
+                    continue
                 with settler(place, shop, framework, "plain") as plain, settler(place, shop, framework, "job") as job:
                     for chunk, kinds in rows.items():
                         passes = {kind: [] for kind in ("plain", *kinds.values())}
