@@ -499,6 +499,7 @@ CREATE TABLE lease.kind_setup (
   database text COLLATE "C" NOT NULL,
   declared jsonb NOT NULL,
   replaced jsonb NOT NULL,
+  added_at timestamp with time zone NOT NULL DEFAULT statement_timestamp(),
   CONSTRAINT kind_setup_kind_fkey FOREIGN KEY (kind) REFERENCES lease.kind(kind) ON UPDATE CASCADE ON DELETE CASCADE,
   CONSTRAINT kind_setup_pkey PRIMARY KEY (kind, application)
 );

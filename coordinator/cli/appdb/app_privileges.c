@@ -145,8 +145,7 @@ bool app_privileges_check(struct app_db *db, const struct app_privilege *privile
     struct buf grantee = BUF_INIT;
     app_privileges_append_grantee(app_db_dialect(db), login, &grantee);
     const char *const parameters[] = {buf_text(&grantee), privilege->privileges, privilege->type, privilege->objects};
-    const char *sql =
-        cli_query(app_db_dialect(db) == APP_MYSQL ? "appdb/has_privilege_mysql" : "appdb/has_privilege");
+    const char *sql = cli_query(app_db_dialect(db) == APP_MYSQL ? "appdb/has_privilege_mysql" : "appdb/has_privilege");
     *ret_has = false;
     bool is_ok = app_job_query(db, sql, parameters, 4, &(struct app_reader){app_db_note_row, ret_has}, error);
     buf_release(&grantee);

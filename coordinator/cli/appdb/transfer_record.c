@@ -162,9 +162,8 @@ bool transfer_record_end_dispute(struct app_db *db, const char *reference, bool 
                                  struct error *error) {
     struct buf run = BUF_INIT;
     const char *payee = NULL, *name = is_returned ? "appdb/transfer_dispute_returned" : "appdb/transfer_dispute_sent";
-    bool is_ok =
-        split(reference, &run, &payee, error) &&
-        app_job_query(db, cli_query(name), (const char *const[]){buf_text(&run), payee, who}, 3, NULL, error);
+    bool is_ok = split(reference, &run, &payee, error) &&
+                 app_job_query(db, cli_query(name), (const char *const[]){buf_text(&run), payee, who}, 3, NULL, error);
     buf_release(&run);
     return is_ok;
 }
@@ -197,8 +196,8 @@ bool transfer_record_add_notice(struct app_db *db, const struct transfer_notice 
     const char *const values[] = {buf_text(&run), payee,       notice->payment, notice->receipt,
                                   notice->reason, notice->who, notice->sequel};
     is_ok = is_ok &&
-            app_job_query(db, cli_query(is_mysql ? "appdb/transfer_notice_mysql" : "appdb/transfer_notice"), values, 7, NULL,
-                          error) &&
+            app_job_query(db, cli_query(is_mysql ? "appdb/transfer_notice_mysql" : "appdb/transfer_notice"), values, 7,
+                          NULL, error) &&
             app_job_query(db, cli_query("appdb/transfer_noticed"), values, 2, NULL, error);
     buf_release(&run);
     return is_ok;
@@ -299,7 +298,8 @@ bool transfer_record_doubt_all(struct app_db *db, int64_t since_us, struct error
 }
 
 bool transfer_record_keep_stops(struct app_db *db, struct error *error) {
-    const char *stops = app_db_dialect(db) == APP_MYSQL ? "appdb/transfer_keep_stops_mysql" : "appdb/transfer_keep_stops";
+    const char *stops =
+        app_db_dialect(db) == APP_MYSQL ? "appdb/transfer_keep_stops_mysql" : "appdb/transfer_keep_stops";
     const char *detail = "it may have been stopped before Leasehold was installed anew", *sends = TRANSFER_SENDS_MAX;
     bool is_ok = app_job_query(db, cli_query("appdb/transfer_add_records"), NULL, 0, NULL, error) &&
                  app_job_query(db, cli_query(stops), &detail, 1, NULL, error) &&

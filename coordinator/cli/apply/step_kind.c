@@ -126,9 +126,8 @@ static bool compare(struct plan *plan, struct step *step, struct comparison *com
                                       plan->database.text,
                                       plan->is_described ? "1" : "0",
                                       NULL};
-    is_ok =
-        is_ok && (setup_query(plan->coordinator, cli_query("apply/kind"), parameters, &comparison->kind, &error) ||
-                  step_fail_in_leasehold(step, &error));
+    is_ok = is_ok && (setup_query(plan->coordinator, cli_query("apply/kind"), parameters, &comparison->kind, &error) ||
+                      step_fail_in_leasehold(step, &error));
     buf_release(&declared);
     buf_release(&of_section);
     return is_ok && (db_rows(comparison->kind) == 0 || takes_over(plan) || find_owner(plan, step, comparison));

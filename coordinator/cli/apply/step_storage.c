@@ -123,7 +123,9 @@ static bool look_at_tables(struct plan *plan, struct step *step) {
 static void write_tables(const struct plan *plan, struct buf *script) {
     bool is_mysql = plan->dialect == APP_MYSQL;
     for (size_t i = 0; i < count_tables(plan); i++) {
-        const char *query = tables[i].query != NULL ? tables[i].query : is_mysql ? "appdb/job_table_mysql" : "appdb/job_table";
+        const char *query = tables[i].query != NULL ? tables[i].query
+                            : is_mysql              ? "appdb/job_table_mysql"
+                                                    : "appdb/job_table";
         const char *text = strstr(cli_query(query), "CREATE");
         buf_append(script, text, strlen(text) - strlen("\n"));
         buf_append_text(script, is_mysql && tables[i].query != NULL ? " ENGINE = InnoDB COLLATE = utf8mb4_bin" : "");

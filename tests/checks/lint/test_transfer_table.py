@@ -18,7 +18,7 @@ def test_columns__are_the_same_everywhere(table):
     def text_of(source):
         return re.sub(r'["+\s]+', " ", (ROOT / source).read_text(encoding="utf-8"))
 
-    columns = re.search(r"run varchar.*?PRIMARY KEY \(.*?\)", text_of(f"coordinator/cli/appdb/queries/{table}_table.sql"))[
-        0
-    ]
+    columns = re.search(
+        r"run varchar.*?PRIMARY KEY \(.*?\)", text_of(f"coordinator/cli/appdb/queries/{table}_table.sql")
+    )[0]
     assert [source for source in CLIENTS if columns not in text_of(source)] == []
