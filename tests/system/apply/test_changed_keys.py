@@ -154,6 +154,8 @@ class Deployment:
     def observe(self):
         shop = self.shop
         kinds = [kind for kind in self.place.ctl_json("kind", "ls") if kind["kind"] == "tried"]
+        # The command shows the interval only together with a budget.
+        kinds += self.place.database.query("SELECT budget_ms FROM lease.kind WHERE kind = 'tried'")
         grants = shop.admin.query(MYSQL_GRANTS if shop.is_mysql else POSTGRESQL_GRANTS)
         facts = [*kinds, *(grant for grant in grants if shop.tag in grant[2])]
         if re.search(r"\[(guard|fenced)", shop.file.read_text()):
