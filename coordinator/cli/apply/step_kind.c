@@ -175,7 +175,8 @@ static bool leave_to_owner(struct step *step, const struct comparison *compariso
     const char *changes = column(comparison, CHANGES);
     step->has_warning = true;
     return step_set(step, changes[0] != '\0' ? STEP_DIFFERS : STEP_IN_PLACE,
-                    "it belongs to %s%s%s. Rename the kind in this file, or give this database a Leasehold of its own. "
+                    "it belongs to %s%s%s. Give a copy, such as staging, a Leasehold of its own. "
+                    "Rename the kind in this file if it is another application's. "
                     "Only if this database has replaced that one, run 'leasectl apply' once with --take-over",
                     buf_text(&comparison->owner), changes[0] != '\0' ? ", so this is not changed: " : "", changes);
 }
