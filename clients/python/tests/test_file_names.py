@@ -10,8 +10,8 @@ import pytest
 
 import leasehold
 import leasehold.testing
-from leasehold._files.aliases import Aliases, Survey
-from leasehold._files.derived import Originals
+from leasehold._files.aliases import Aliases, AliasCache
+from leasehold._files.derived import DerivedFiles
 from rule_tables import rows
 
 
@@ -83,7 +83,7 @@ def test_derived(site, used, name, answer):
 
 def test_originals__are_found_among_more_than_stay_in_memory():
     with tempfile.TemporaryFile("w+") as file:
-        originals = Originals(file)
+        originals = DerivedFiles(file)
         for number in range(2500):
             originals.add(f"{number}.png")
         assert originals.find(["7.s.png", "2499.s.png", "2500.s.png"]) == {"7.s.png": "7.png", "2499.s.png": "2499.png"}
@@ -119,5 +119,5 @@ def test_erasure__names_a_target_outside_the_store(site):
 def test_survey__serves_many_bundles_but_not_a_move_and_its_purge(site, monkeypatch):
     monkeypatch.setattr("leasehold._files.aliases.time", type("Clock", (), {"monotonic": itertools.count().__next__}))
     take = functools.partial(Aliases, site.store)
-    month, instant = Survey(30 * 86400), Survey(0)
+    month, instant = AliasCache(30 * 86400), AliasCache(0)
     assert month.recent(take) is month.recent(take) and instant.recent(take) is not instant.recent(take)

@@ -105,7 +105,7 @@ def test_store(tmp_path, row):
     if has not in ("gone", "none"):
         (folder / has.replace("copy", ".quarantine/due")).touch()
     before = [path for path in folder.rglob("*") if path.is_file()]
-    proof = files.proof.Proof(files.quarantine.Quarantine(Flawed(folder, flaw)), quarantine == "on")
+    proof = files.store_check.StoreCheck(files.quarantine.Quarantine(Flawed(folder, flaw)), quarantine == "on")
     try:
         proof.require("", ["due"], named.strip("-").split, lambda: attempt == "begun")
     except leasehold.LeaseError as fault:
@@ -120,7 +120,7 @@ def test_store_without_a_listing__has_its_file_where_it_finds_it(tmp_path, caplo
 
 @pytest.mark.parametrize(("events", "delay"), rows("outages", 2))
 def test_outage(events, delay):
-    outage = files.outage.Outage()
+    outage = files.outage.OutageDetector()
     for name, second in (event.split("@") for event in events.split()):
         last = outage.note_success(int(second)) if name == "ok" else outage.delay_for(name, int(second))
     assert last == (None if delay == "-" else int(delay))
@@ -138,7 +138,7 @@ def test_url(bases, value, key):
 @pytest.mark.parametrize(("name", "text", "answer"), MENTIONS)
 def test_mention(name, text, answer):
     found, pattern = files.mentions.Mentions([name, "other.pdf"]).find(text), files.mentions.like_pattern(name)
-    (sieve := files.mentions.Sieve()).add(stem := files.mentions.stem_of(name))
+    (sieve := files.mentions.NameFilter()).add(stem := files.mentions.stem_of(name))
     assert list(found) == [name] * (answer == "yes") and (stem in sieve.find(text)) == (answer == "yes")
     assert answer == "no" or re.fullmatch(".*".join(map(re.escape, pattern.split("%"))), text)
 
@@ -151,7 +151,7 @@ def test_bytes(value, name, answer):
 
 def select(settings, schemas):
     found = [
-        files.catalog.Place(f"{one.strip('!')}.t.c", "", "", "hidden" if "!" in one else None, one.startswith("own"))
+        files.catalog.TableColumn(f"{one.strip('!')}.t.c", "", "", "hidden" if "!" in one else None, one.startswith("own"))
         for one in schemas.split()
     ]
     try:

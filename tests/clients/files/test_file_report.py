@@ -203,7 +203,7 @@ def test_report__reads_each_column_once(site, monkeypatch):
     assert of_type(found, "orphan").keys() == set(names) - set(names[:2000:2]) and len(queries) == 2
 
 
-@pytest.mark.parametrize("limit", ["search.ROWS_MAX", "report.PAGE"])
+@pytest.mark.parametrize("limit", ["column_search.ROWS_MAX", "report.PAGE"])
 def test_report__queues_nothing_if_a_column_may_name_more_orphans(site, monkeypatch, limit):
     site.put("used.png", "a.png", "b.png", "c.png"), site.use("used.png")
     site.app.query("CREATE TABLE history (file text)")
@@ -340,7 +340,7 @@ def test_report__needs_no_outbox_and_passes_an_unreadable_folder(request, tmp_pa
 
 def test_report__asks_a_function_and_bounds_its_search(site, monkeypatch):
     site.put("used.png", "orphan.png"), site.use("one", "two", "orphan.png")
-    monkeypatch.setattr(leasehold._files.search, "ROWS_MAX", 2)
+    monkeypatch.setattr(leasehold._files.column_search, "ROWS_MAX", 2)
     deleter = leasehold.Deleter(lambda _, keys: {"used.png"} & set(keys), site.store, database=site.connect)
     found = report(site, deleter)
     assert of_type(found, "orphan").keys() == {"orphan.png"} and ("column", "document.file") not in found

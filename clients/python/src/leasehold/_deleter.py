@@ -18,17 +18,17 @@ from ._batch import Batch, Entry
 from ._db import bridge, outbox, sql
 from ._db.database import Source, check_source
 from ._errors import LeaseError
-from ._files.aliases import Aliases, Survey
+from ._files.aliases import Aliases, AliasCache
 from ._files.columns import Columns
-from ._files.erase import Erasure
+from ._files.erasure import Erasure
 from ._files.finding import Finding
-from ._files.former import adopt
-from ._files.outage import FAILURES, Outage
-from ._files.proof import Proof, StoreUnproved
+from ._files.legacy_quarantine import adopt
+from ._files.outage import FAILURES, OutageDetector
+from ._files.store_check import StoreCheck, StoreCheckFailed
 from ._files.quarantine import PURGE, Fate, Quarantine
 from ._files.report import Report
-from ._files.restore import Lookout, restore
-from ._files.site import Site
+from ._files.restore import EarlyRestore, restore
+from ._files.context import DeleterContext
 from ._files.store import Spelling, Store
 from ._files.successors import RECHECK_S, doubt_about
 from ._files.usage import KEYS_PER_QUESTION, find_used
@@ -95,9 +95,9 @@ class Deleter:
         self._needs_loop = any(map(inspect.iscoroutinefunction, (in_use, delete, forget, after)))
         self._counts, self._lock = Counter[str](), threading.Lock()
         self._steps = Quarantine(self._store) if self._store else None
-        self._proof = Proof(self._steps, quarantine is not None) if self._steps else None
-        self._outage, self._lookout = Outage(), Lookout()
-        self._survey = Survey(self._quarantine)
+        self._proof = StoreCheck(self._steps, quarantine is not None) if self._steps else None
+        self._outage, self._lookout = OutageDetector(), EarlyRestore()
+        self._survey = AliasCache(self._quarantine)
         self._has_told_of_loss = False
 
     @property
@@ -120,25 +120,25 @@ class Deleter:
         `queue` is a prefix, or "" for all: at the end, its orphans that are older than `delay` are queued with it.
         Before that, `confirm` gets their number and can decline.
         """
-        with self._site() as site:
-            yield from Report(site, kind, check_delay(delay), progress).run(queue, confirm)
+        with self._context() as context:
+            yield from Report(context, kind, check_delay(delay), progress).run(queue, confirm)
 
     def restore(self, kind: str, keys: Iterable[str] = ()) -> list[Finding]:
         """Brings these files back from the quarantine, and all that are in use."""
         if isinstance(keys, str):
             raise TypeError("keys must be a list of keys, not one string")
-        with self._site() as site:
-            return list(restore(site, kind, list(keys)))
+        with self._context() as context:
+            return list(restore(context, kind, list(keys)))
 
     def erase(self, kind: str, key: str, *, actor: str, reason: str) -> Finding:
         """Deletes this file with its copies and versions now, even if it is in use, and records who asked and why."""
         if not (actor.strip() and reason.strip()):
             raise ValueError(say.ERASE_NEEDS_ACTOR())
-        with self._site() as site:
-            return Erasure(site, kind, key).run(actor, reason, lambda one: self._call_after(one, None))
+        with self._context() as context:
+            return Erasure(context, kind, key).run(actor, reason, lambda one: self._call_after(one, None))
 
     @contextlib.contextmanager
-    def _site(self, aliases: Aliases | None = None) -> Iterator[Site]:
+    def _context(self, aliases: Aliases | None = None) -> Iterator[DeleterContext]:
         """Without the aliases, it makes a survey of its own when it first needs one."""
         if not self._steps or self._is_async:
             raise TypeError("this needs a Deleter with a Store, and an in_use that is no coroutine function")
@@ -160,13 +160,13 @@ class Deleter:
             return used
 
         with contextlib.closing(Transactions(self._database)) as transactions:
-            yield Site(self._steps.store, self._steps, begin, find_all, columns, self._quarantine is not None)
+            yield DeleterContext(self._steps.store, self._steps, begin, find_all, columns, self._quarantine is not None)
 
     def _take_survey(self) -> Aliases:
         assert self._store
         aliases = Aliases(self._store)
         if isinstance(self._in_use, Columns) and self._store._spelling() is not Spelling.EXACT:
-            with self._site(aliases) as site, site.begin() as connection:
+            with self._context(aliases) as context, context.begin() as connection:
                 aliases.learn(self._in_use._spellings(connection, self._store))
         return aliases
 
@@ -181,7 +181,7 @@ class Deleter:
         if fault := self._test_store(lease.kind, [entry.name for entry in batch.items]):
             if delay := self._outage.delay_for(lease.name, time.monotonic()):
                 lease.later(delay, fault)
-            raise StoreUnproved(fault)  # dead items raise an alert even if the kind has no brake
+            raise StoreCheckFailed(fault)  # dead items raise an alert even if the kind has no brake
         check, fates = self._check(batch, loop), defaultdict[Fate, list[str]](list)
         outage = self._settle_all(batch, check, fates, loop)
         if fates and check.remembers:
@@ -200,11 +200,11 @@ class Deleter:
             return None
 
         def sample(prefix: str) -> list[str]:
-            with self._site() as site:
-                return site.sample(prefix)
+            with self._context() as context:
+                return context.sample(prefix)
 
         def have_begun(own: list[str]) -> bool:
-            with self._site() as site, site.begin() as connection:
+            with self._context() as context, context.begin() as connection:
                 return outbox.have_begun(connection, kind, own)
 
         try:
@@ -214,7 +214,7 @@ class Deleter:
                     (list, lambda: True) if self._is_async else (partial(sample, prefix), partial(have_begun, own))
                 )
                 self._proof.require(prefix, own, *evidence)
-        except StoreUnproved as fault:
+        except StoreCheckFailed as fault:
             log.error("%s: %s", kind, fault)
             return str(fault)
         except Exception as error:
@@ -253,8 +253,8 @@ class Deleter:
             and not (self._is_async or _backend.current.outboxes)
             and self._lookout.is_due()
         ):
-            with self._site(check.aliases) as site:
-                restored = self._lookout.restore(site, batch._lease.kind, [entry.name for entry in batch.items])
+            with self._context(check.aliases) as context:
+                restored = self._lookout.restore(context, batch._lease.kind, [entry.name for entry in batch.items])
             with self._lock:
                 self._counts += Counter(restored=restored)
 
@@ -300,15 +300,15 @@ class Deleter:
         if _is_purge(entry) and not steps:
             raise LeaseError(say.QUARANTINE_OFF())
         if steps and steps.store._former_place(key):
-            with self._site(check.aliases) as site:
-                adopt(site, kind, key)
+            with self._context(check.aliases) as context:
+                adopt(context, kind, key)
         if key in check.used:
             return self._keep(entry, check.used[key])
         if key not in check.begun:
             return None
         if (successor := outbox.successor_in(entry.payload)) and self._store and not self._is_async:
-            with self._site(check.aliases) as site:
-                if doubt := doubt_about(site, kind, key, successor):
+            with self._context(check.aliases) as context:
+                if doubt := doubt_about(context, kind, key, successor):
                     return self._keep(entry, doubt)._replace(reason=doubt, needs_purge=False, successor=successor)
         fate = steps.remove(key, _is_purge(entry)) if steps else Fate("deleted")
         if not steps:

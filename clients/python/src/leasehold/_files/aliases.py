@@ -76,7 +76,7 @@ class Aliases:
         return used
 
 
-class Survey:
+class AliasCache:
     """Shares the aliases among a worker's bundles. A purge never relies on the survey that allowed the move."""
 
     def __init__(self, quarantine: float | None) -> None:

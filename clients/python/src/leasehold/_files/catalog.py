@@ -68,7 +68,7 @@ MYSQL_TEXTS = """
              SELECT t.table_name FROM information_schema.tables t WHERE t.table_type <> 'VIEW') ORDER BY 1"""
 
 
-class Place(NamedTuple):
+class TableColumn(NamedTuple):
     """A column in one schema."""
 
     label: str
@@ -90,7 +90,7 @@ class Place(NamedTuple):
         return self.with_object or self.value
 
 
-def places_of(connection: sql.Connection, schema: str | None, table: str, column: str) -> list[Place]:
+def places_of(connection: sql.Connection, schema: str | None, table: str, column: str) -> list[TableColumn]:
     """Without a schema, those of all tenants. On MySQL, a database with an outbox of its own is taken for a copy."""
     dialect = sql.dialect(sql.driver_of(connection))
     if dialect == sql.POSTGRESQL:
@@ -98,18 +98,18 @@ def places_of(connection: sql.Connection, schema: str | None, table: str, column
     elif dialect == sql.MYSQL:
         places = _ask(connection, MYSQL_SELECT + MYSQL_NAMED, schema, schema, table, table, column)
     else:
-        places = [Place(f"{table}.{column}", f"`{table}`", f"`{column}`", None, True)]  # SQLite, under the test kit
+        places = [TableColumn(f"{table}.{column}", f"`{table}`", f"`{column}`", None, True)]  # SQLite, under the test kit
     return [place._replace(is_own=True) for place in places] if schema else places
 
 
-def text_places(connection: sql.Connection) -> list[Place]:
+def text_places(connection: sql.Connection) -> list[TableColumn]:
     dialect = sql.dialect(sql.driver_of(connection))
     if dialect == sql.POSTGRESQL:
         return _ask(connection, POSTGRESQL, None, None, None)
     return _ask(connection, MYSQL_SELECT + MYSQL_TEXTS) if dialect else []
 
 
-def _ask(connection: sql.Connection, query: str, *parameters: str | None) -> list[Place]:
+def _ask(connection: sql.Connection, query: str, *parameters: str | None) -> list[TableColumn]:
     query = query.replace(" ?", " %s").replace("(?", "(%s")
-    places = (Place._make(map(sql.text_of, row)) for row in sql.rows(connection, query, parameters))
+    places = (TableColumn._make(map(sql.text_of, row)) for row in sql.rows(connection, query, parameters))
     return [place._replace(is_own=bool(place.is_own)) for place in places]

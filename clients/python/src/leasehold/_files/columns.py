@@ -10,11 +10,11 @@ from .._db import sql
 from .._db.stream import stream
 from .._errors import LeaseError
 from . import catalog
-from .catalog import Place
+from .catalog import TableColumn
 from .mentions import Mentions, like_pattern, text_in
 from .scope import Scope, warn_once
 from .store import UNTIDY_PATTERNS, Spelling, Store
-from .urls import Urls
+from .urls import UrlKey
 
 _NAMES_PER_QUERY = 1000  # for more, one pass over the column is cheaper than many that may lack an index
 _PATTERNS_PER_QUERY = 10  # the server reads each text once for each; for more, we search it faster ourselves
@@ -30,7 +30,7 @@ class Use(NamedTuple):
     """The store should have each key. A possible key keeps a file if there is one, and so does a name in a text.
     The key function has left a foreign value to another store."""
     value: str
-    place: Place
+    place: TableColumn
 
 
 class Column:
@@ -50,20 +50,20 @@ class Column:
         self._name, self._contains, self._key = name, contains, key
         self._schema, self._table, self._column = parts[0] if len(parts) == 3 else None, parts[-2], parts[-1]
 
-    def _places(self, connection: sql.Connection) -> list[Place]:
+    def _places(self, connection: sql.Connection) -> list[TableColumn]:
         return catalog.places_of(connection, self._schema, self._table, self._column)
 
-    def _select(self, connection: sql.Connection, scope: Scope) -> list[Place]:
+    def _select(self, connection: sql.Connection, scope: Scope) -> list[TableColumn]:
         places = scope.select(self._name, self._places(connection))
         for place in places:
             if self._contains and place.sort == "scalar" and not place.with_object:
                 warn_once(say.COLUMN_NOT_TEXTUAL(place.label))
         return places
 
-    def _is_text(self, place: Place) -> bool:
+    def _is_text(self, place: TableColumn) -> bool:
         return self._contains or place.sort == "compound"
 
-    def _is_key(self, place: Place) -> bool:
+    def _is_key(self, place: TableColumn) -> bool:
         """A key function gets a compound value whole."""
         return bool(self._key) or not self._is_text(place)
 
@@ -75,7 +75,7 @@ class Column:
                 found = dict.fromkeys(self._find_in(connection, place, keys), place.label) | found
         return found
 
-    def _find_in(self, connection: sql.Connection, place: Place, keys: list[str]) -> Iterator[str]:
+    def _find_in(self, connection: sql.Connection, place: TableColumn, keys: list[str]) -> Iterator[str]:
         if self._is_text(place):
             is_few = len(keys) <= _PATTERNS_PER_QUERY and place.sort != "bytes"
             mentions, patterns = Mentions(keys), sorted(set(map(like_pattern, keys))) if is_few else []
@@ -86,7 +86,7 @@ class Column:
             asked, mentions = set(keys), Mentions(keys if self._key else ())
             for value in _values(connection, place, place.value, keys=keys):
                 yield from asked.intersection((value, key := self._key_in(value)))
-                if self._key and (_UNDECODED.search(key) if key else isinstance(self._key, Urls)):
+                if self._key and (_UNDECODED.search(key) if key else isinstance(self._key, UrlKey)):
                     yield from mentions.find(value)
 
     def _uses(self, connection: sql.Connection, scope: Scope) -> Iterator[Use]:
@@ -183,13 +183,13 @@ class Columns:
 
 
 def _values(
-    connection: sql.Connection, place: Place, value: str, end: str = "", keys: Sequence[str] = ()
+    connection: sql.Connection, place: TableColumn, value: str, end: str = "", keys: Sequence[str] = ()
 ) -> Iterator[str]:
     query = f"SELECT {value} FROM {place.table} WHERE {place.value} IS NOT NULL{end}"
     return _decoded(place, stream(connection, query, []), keys)
 
 
-def _texts(connection: sql.Connection, place: Place, patterns: list[str], keys: Sequence[str] = ()) -> Iterator[str]:
+def _texts(connection: sql.Connection, place: TableColumn, patterns: list[str], keys: Sequence[str] = ()) -> Iterator[str]:
     """Those that match one of the LIKE patterns, or all."""
     if not patterns:
         return _values(connection, place, place.text, keys=keys)
@@ -198,7 +198,7 @@ def _texts(connection: sql.Connection, place: Place, patterns: list[str], keys: 
     return _decoded(place, stream(connection, query, patterns), keys)
 
 
-def _untidy(connection: sql.Connection, place: Place) -> Iterator[str]:
+def _untidy(connection: sql.Connection, place: TableColumn) -> Iterator[str]:
     value, table = place.value.replace("%", "%%"), place.table.replace("%", "%%")
     is_postgresql = sql.dialect(sql.driver_of(connection)) == sql.POSTGRESQL
     compared = f'{value}::text COLLATE "C"' if is_postgresql else value  # a lenient collation has no LIKE there
@@ -206,7 +206,7 @@ def _untidy(connection: sql.Connection, place: Place) -> Iterator[str]:
     return _decoded(place, stream(connection, f"SELECT {value} FROM {table} WHERE {condition}", UNTIDY_PATTERNS), ())
 
 
-def _decoded(place: Place, rows: Iterable[Any], keys: Sequence[str]) -> Iterator[str]:
+def _decoded(place: TableColumn, rows: Iterable[Any], keys: Sequence[str]) -> Iterator[str]:
     refusal, is_ascii = LeaseError(say.COLUMN_UNCHECKED(place.label, say.COLUMN_NOT_TEXT())), "".join(keys).isascii()
     try:
         for (value,) in rows:
@@ -220,7 +220,7 @@ def _decoded(place: Place, rows: Iterable[Any], keys: Sequence[str]) -> Iterator
         raise refusal from error
 
 
-def _matches(connection: sql.Connection, place: Place, keys: list[str]) -> list[str]:
+def _matches(connection: sql.Connection, place: TableColumn, keys: list[str]) -> list[str]:
     query = f"SELECT {place.value} FROM {place.table} WHERE {place.value} IN ".replace("%", "%%")
     query += f"({', '.join(['%s'] * len(keys))})"
     read = sql.rows if sql.dialect(sql.driver_of(connection)) else stream

@@ -16,7 +16,7 @@ _UNIQUE_LENGTH, _PREFIX_WORDS, _OUTER_FOLDERS = 20, 2, 2
 _BITS, _NAMES_PER_LINE = 1 << 27, 1000  # the bits take 16 MB
 
 
-class Originals:
+class DerivedFiles:
     """The names in use are in a temporary file. A bit for each mark tells which marks are worth looking for there."""
 
     def __init__(self, file: IO[str]) -> None:

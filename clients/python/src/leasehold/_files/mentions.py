@@ -52,7 +52,7 @@ class Mentions:
         return {name for stem in stems for name in self._names.get(stem, ())}
 
 
-class Sieve:
+class NameFilter:
     """As `Mentions`, for any number of names in fixed memory. It finds their stems, and a few others by chance."""
 
     def __init__(self) -> None:

@@ -14,21 +14,21 @@ from .. import _say as say
 from .._db import outbox
 from .._outbox import Outbox, is_key
 from .aliases import Aliases
-from .derived import Originals
+from .derived import DerivedFiles
 from .finding import Finding
 from .mentions import Mentions, readings
-from .site import PAGE, Site
+from .context import PAGE, DeleterContext
 
 _FOLDERS_MAX = 1000
 
 
 class Orphans:
-    def __init__(self, site: Site, uploads: set[str], files: contextlib.ExitStack) -> None:
-        self._site, self._uploads = site, sorted(uploads, key=len, reverse=True)
+    def __init__(self, context: DeleterContext, uploads: set[str], files: contextlib.ExitStack) -> None:
+        self._context, self._uploads = context, sorted(uploads, key=len, reverse=True)
         self._unnamed, self._values, self._strays = (
             files.enter_context(tempfile.TemporaryFile("w+")) for _ in range(3)
         )
-        self._originals = Originals(files.enter_context(tempfile.TemporaryFile("w+")))
+        self._originals = DerivedFiles(files.enter_context(tempfile.TemporaryFile("w+")))
         self._used = Counter[str]()
 
     def add(self, key: str, size: int, is_old: bool | None) -> None:
@@ -40,21 +40,21 @@ class Orphans:
         _write(self._strays, key, size, None)
 
     def add_used(self, key: str) -> None:
-        name = self._site.store._name_of(key)
+        name = self._context.store._name_of(key)
         self._used[self._folder_of(name, self._used)] += 1
         self._originals.add(name)
 
     def add_queued(self, key: str) -> None:
         """It may come back, and would then need its thumbnails."""
-        self._originals.add(self._site.store._name_of(key))
+        self._originals.add(self._context.store._name_of(key))
 
     def add_value(self, value: str, label: str, is_unmatched: bool) -> None:
         """A checked column's value that is more than a key of the store. An unmatched one leads to no file there."""
         _write(self._values, value, label, is_unmatched)
 
     def judge(self, aliases: Aliases) -> Iterator[Finding]:
-        unnamed, name_of = _read(self._unnamed), self._site.store._name_of
-        spelling = self._site.store._spelling()
+        unnamed, name_of = _read(self._unnamed), self._context.store._name_of
+        spelling = self._context.store._spelling()
         while page := list(itertools.islice(unnamed, PAGE)):
             names = [name_of(key) for key, _, _ in page]
             labels, bases = self._search(names)
@@ -73,7 +73,7 @@ class Orphans:
                     doubt = "a row may name it in another spelling" if _base_of(name) in bases else None
                     if aliases.is_target(key):
                         doubt = "a link leads to it, and must be purged first"
-                    if spelling.may_change(name) and self._site.store.canonical_key(key) != key:
+                    if spelling.may_change(name) and self._context.store.canonical_key(key) != key:
                         doubt = "the store opens another file under this name"
                     _write(self._strays, key, size, doubt)
 
@@ -92,7 +92,7 @@ class Orphans:
         counts, sizes = Counter[str](), Counter[str]()
         for key, size, doubt in self._under(prefix, undeclared):
             if not doubt:
-                counts[folder := self._folder_of(self._site.store._name_of(key), counts)] += 1
+                counts[folder := self._folder_of(self._context.store._name_of(key), counts)] += 1
                 sizes[folder] += size
         for folder, count in sorted(counts.items()):
             text = say.FOLDER_OF_UPLOADS if self._has_uploads(folder) else say.FOLDER_OF_OTHERS
@@ -109,13 +109,13 @@ class Orphans:
         count *= bool(count and confirm(count))
         keys = (key for key, _, doubt in self._under(prefix, undeclared) if not doubt)
         while count and (some := list(itertools.islice(keys, outbox.KEYS_PER_CALL))):
-            with self._site.begin() as connection:
+            with self._context.begin() as connection:
                 deletions.enqueue_all(connection, some, delay=delay)
         yield Finding("total", "newly queued", None, str(count))
 
     def _under(self, prefix: str, undeclared: set[str]) -> Iterator[tuple[str, int, str | None]]:
         for key, size, doubt in _read(self._strays):
-            if (name := self._site.store._name_of(key)).startswith(prefix):
+            if (name := self._context.store._name_of(key)).startswith(prefix):
                 doubt = "an undeclared column names it" if name in undeclared else doubt
                 yield key, size, doubt or (None if is_key(key) else "the outbox cannot hold its key")
 

@@ -8,7 +8,7 @@ FAILURES = 8
 _LONGEST_S, _DELAY_MIN_S, _DELAY_MAX_S = 3600, 1, 30
 
 
-class Outage:
+class OutageDetector:
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._worked_at = self._since = -math.inf

@@ -16,10 +16,10 @@ from .._outbox import Outbox
 from .aliases import Aliases
 from .columns import Columns, Use
 from .finding import Finding
-from .mentions import Sieve, stem_of
+from .mentions import NameFilter, stem_of
 from .orphans import Orphans
-from .search import Search
-from .site import PAGE, Site
+from .column_search import ColumnSearch
+from .context import PAGE, DeleterContext
 from .successors import doubt_about
 
 T = TypeVar("T")
@@ -48,34 +48,34 @@ class _Part:
 
 
 class Report:
-    def __init__(self, site: Site, kind: str, delay: float, progress: Callable[[str], object]) -> None:
-        self._site, self._outbox, self._delay, self._progress = site, Outbox(kind), delay, progress
+    def __init__(self, context: DeleterContext, kind: str, delay: float, progress: Callable[[str], object]) -> None:
+        self._context, self._outbox, self._delay, self._progress = context, Outbox(kind), delay, progress
         self._counts, self._bytes = Counter[str](), Counter[str]()
         self._used_names: set[str] = set()
         self._unused_names: set[str] = set()
         self._unchecked: dict[str, str] = {}
         self._unreadable: list[Finding] = []
         self._counts_elsewhere, self._bytes_elsewhere = Counter[str](), Counter[str]()
-        self._columns = site.columns or Columns()
-        self._spelling = site.store._spelling()
-        with site.begin() as connection:
+        self._columns = context.columns or Columns()
+        self._spelling = context.store._spelling()
+        with context.begin() as connection:
             self._successors = outbox.current().successors(connection, kind)
             self._unlisted_successors = set(self._successors.values())
-            self._sieve = Sieve() if self._columns._has_texts(connection) else None
+            self._sieve = NameFilter() if self._columns._has_texts(connection) else None
 
     def run(self, queue: str | None, confirm: Callable[[int], bool]) -> Iterator[Finding]:
         with contextlib.ExitStack() as files:
             self._parts = [_Part(files.enter_context(tempfile.TemporaryFile("w+"))) for _ in range(_PARTS)]
-            self._orphans = Orphans(self._site, self._columns._upload_folders(), files)
+            self._orphans = Orphans(self._context, self._columns._upload_folders(), files)
             self._read_store()
-            self._aliases = Aliases(self._site.store)
+            self._aliases = Aliases(self._context.store)
             self._read_database()
             for finding in itertools.chain(self._compare(), self._orphans.judge(self._aliases)):
                 self._counts[finding.type] += 1
                 self._bytes[finding.type] += finding.size or 0
                 yield finding
             yield from self._remarks()
-            search = Search(self._used_names, self._unused_names, self._site.begin)
+            search = ColumnSearch(self._used_names, self._unused_names, self._context.begin)
             yield from search.run(self._columns, self._progress)
             yield from self._orphans.by_folder(queue or "", search.found)
             for name in "used", "queued", "quarantined", "orphan", "derived", "mentioned", "missing":
@@ -100,7 +100,7 @@ class Report:
         def skip(folder: str, error: Exception) -> None:
             self._unreadable.append(Finding("unreadable", folder, None, say.FOLDER_UNREADABLE(error)))
 
-        for key, original, size, changed in self._counted(self._site.listing("", skip), "objects"):
+        for key, original, size, changed in self._counted(self._context.listing("", skip), "objects"):
             if original:
                 self._note(original, _COPY, size)
             elif not is_static(key):
@@ -112,7 +112,7 @@ class Report:
 
     def _read_database(self) -> None:
         """The columns come last, when the sieve has every name."""
-        with self._site.begin() as connection:
+        with self._context.begin() as connection:
             for key in self._counted(outbox.current().keys(connection, self._outbox.kind), "queued keys"):
                 self._note(self._key_of(key), _QUEUED, True)
             for use in self._counted(self._columns._uses(connection), "rows"):
@@ -130,15 +130,15 @@ class Report:
         else:
             self._note(self._key_of(value), _ROW if sort == "key" else _USE, [place.is_own, place.label])
             if sort == "possible key":
-                self._orphans.add_value(self._site.store._name_of(value), place.label, False)
+                self._orphans.add_value(self._context.store._name_of(value), place.label, False)
 
     def _key_of(self, name: str) -> str:
-        store = self._site.store
+        store = self._context.store
         return store.canonical_key(name) if self._spelling.may_change(store._name_of(name)) else name
 
     def _note(self, key: str, fact: int, value: object) -> None:
         """A key's facts go to the same part as the mentions of its name."""
-        stem = stem_of(self._site.store._name_of(key)) if self._sieve else key
+        stem = stem_of(self._context.store._name_of(key)) if self._sieve else key
         if self._sieve and fact in (_OBJECT, _COPY, _QUEUED):
             self._sieve.add(stem)
         self._write(stem, [key, fact, value])
@@ -179,17 +179,17 @@ class Report:
             if fact in (_ROW, _USE, _MENTION):
                 _add_use(facts, value)
         for key, facts in found.items():
-            if mentions and (mention := mentions.get(stem_of(self._site.store._name_of(key)))):
+            if mentions and (mention := mentions.get(stem_of(self._context.store._name_of(key)))):
                 _add_use(facts, mention[_USE])
             if facts.keys() != {_USE}:
                 yield key, facts
 
     def _check(self, doubtful: dict[str, Facts]) -> Iterator[Finding]:
-        used = (self._columns._named_in_code if self._site.columns else self._site.find_used)(list(doubtful))
+        used = (self._columns._named_in_code if self._context.columns else self._context.find_used)(list(doubtful))
         linked = [key for key in doubtful if key not in used and self._aliases.is_linked(key)]
-        if linked and self._site.columns:
+        if linked and self._context.columns:
             # A column gives no reason if only its lenient collation matches, and then the row opens another file.
-            used = {**used, **{key: why for key, why in self._site.find_used(linked).items() if why}}
+            used = {**used, **{key: why for key, why in self._context.find_used(linked).items() if why}}
         for key, facts in doubtful.items():
             yield from self._judge(key, facts, key in used, used.get(key))
         doubtful.clear()
@@ -198,13 +198,13 @@ class Report:
         size, is_old = facts.get(_OBJECT, (None, False))
         sample, most = (self._used_names, _USED_SAMPLE) if is_used else (self._unused_names, PAGE)
         if len(sample) < most:
-            sample.add(self._site.store._name_of(key))
+            sample.add(self._context.store._name_of(key))
         if is_used and _OBJECT in facts:
             self._counts["used"] += 1
             self._bytes["used"] += size
             self._orphans.add_used(key)
         elif _QUEUED in facts:
-            targets = self._site.store._targets_of(key) if key in self._aliases.link_keys else []
+            targets = self._context.store._targets_of(key) if key in self._aliases.link_keys else []
             for needed in key, *targets:
                 self._orphans.add_queued(needed)
         if _COPY in facts and _QUEUED not in facts:
@@ -218,7 +218,7 @@ class Report:
         if not is_used and facts.keys() & {_OBJECT, _COPY}:
             self._orphans.add(key, facts.get(_COPY, size), None if facts.keys() & {_COPY, _QUEUED} else is_old)
         if _ROW in facts and not facts.keys() & {_OBJECT, _COPY}:
-            self._orphans.add_value(self._site.store._name_of(key), facts[_ROW][1], True)
+            self._orphans.add_value(self._context.store._name_of(key), facts[_ROW][1], True)
             if self._is_missing(key):
                 yield Finding("missing", key, None, use)
         elif key in self._aliases.link_keys and facts.keys() >= {_ROW, _OBJECT} and self._is_missing(key):
@@ -227,17 +227,17 @@ class Report:
     def _verdict_on_unused(self, key: str) -> str:
         successor = self._successors.get(key, "")
         is_suspect = successor in self._unlisted_successors or successor in self._aliases.link_keys
-        if is_suspect and (doubt := doubt_about(self._site, self._outbox.kind, key, successor)):
+        if is_suspect and (doubt := doubt_about(self._context, self._outbox.kind, key, successor)):
             return f"would be kept: {doubt}"
-        return "would be quarantined" if self._site.has_quarantine else "would be deleted"
+        return "would be quarantined" if self._context.has_quarantine else "would be deleted"
 
     def _is_missing(self, key: str) -> bool:
         """It may have been uploaded since the listing. A store may refuse to look for a value that is no key."""
         with contextlib.suppress(Exception):
-            return not self._site.store._can_open(key)
+            return not self._context.store._can_open(key)
         return True
 
-    def _refuse_in_doubt(self, search: Search) -> None:
+    def _refuse_in_doubt(self, search: ColumnSearch) -> None:
         for label, obstacle in self._unchecked.items():
             raise LeaseError(say.ORPHANS_IN_DOUBT(label, obstacle))
         for label, is_read in search.naming_unused.items():

@@ -10,46 +10,46 @@ from .._errors import TooLate
 from .._link.kafka import log
 from .._outbox import Outbox
 from .finding import Finding
-from .former import adopt
-from .site import PAGE, Site
+from .legacy_quarantine import adopt
+from .context import PAGE, DeleterContext
 from .store import QUARANTINE
 
 _LOOK_S, _REST_MAX_S, _IDLE_S = 2, 5, 10
 
 
-def restore(site: Site, kind: str, named: list[str]) -> Iterator[Finding]:
+def restore(context: DeleterContext, kind: str, named: list[str]) -> Iterator[Finding]:
     for key in named:
-        yield _restore_one(site, kind, key, "an operator named it", is_named=True)
+        yield _restore_one(context, kind, key, "an operator named it", is_named=True)
     unread: list[Finding] = []
 
     def skip(folder: str, error: Exception) -> None:
         unread.append(Finding("failed", folder, None, say.FOLDER_UNREADABLE(error)))
 
-    keys = filter(None, (original for _, original, _, _ in site.listing(QUARANTINE, skip)))
+    keys = filter(None, (original for _, original, _, _ in context.listing(QUARANTINE, skip)))
     while page := list(itertools.islice(keys, PAGE)):
-        yield from _restore_used(site, kind, page)
+        yield from _restore_used(context, kind, page)
     yield from unread
 
 
-def _restore_used(site: Site, kind: str, keys: list[str]) -> Iterator[Finding]:
-    for key, reason in sorted(site.find_used(keys).items()):
-        if not site.store.exists(site.store.canonical_key(key)):
-            yield _restore_one(site, kind, key, reason)
+def _restore_used(context: DeleterContext, kind: str, keys: list[str]) -> Iterator[Finding]:
+    for key, reason in sorted(context.find_used(keys).items()):
+        if not context.store.exists(context.store.canonical_key(key)):
+            yield _restore_one(context, kind, key, reason)
 
 
-def _restore_one(site: Site, kind: str, name: str, reason: str | None, is_named: bool = False) -> Finding:
+def _restore_one(context: DeleterContext, kind: str, name: str, reason: str | None, is_named: bool = False) -> Finding:
     """The key's lock keeps a purge away meanwhile."""
-    key = site.store.canonical_key(name)
+    key = context.store.canonical_key(name)
     try:
-        adopt(site, kind, key, is_named)
-        with site.begin() as connection:
-            if not (copies := site.quarantine.copies_of(name)):
+        adopt(context, kind, key, is_named)
+        with context.begin() as connection:
+            if not (copies := context.quarantine.copies_of(name)):
                 return Finding("failed", key, None, "it is not in the quarantine")
-            if site.store.exists(key):
+            if context.store.exists(key):
                 return Finding("failed", key, None, say.KEY_TAKEN())
             Outbox(kind).reference(connection, key)
             outbox.current().remember(connection, kind, [key], "restored", reason)
-            site.quarantine.bring_back(key, copies)
+            context.quarantine.bring_back(key, copies)
     except TooLate:
         return Finding("failed", key, None, say.RESTORE_BUSY())
     except Exception as error:
@@ -57,7 +57,7 @@ def _restore_one(site: Site, kind: str, name: str, reason: str | None, is_named:
     return Finding("restored", key, None, reason or "in use")
 
 
-class Lookout:
+class EarlyRestore:
     """Lets a busy worker restore the files that are wanted back, which would otherwise wait for all the deletions that
     were due before them. An idle worker gets their items at once."""
 
@@ -71,13 +71,13 @@ class Lookout:
             self._due_at = now + _LOOK_S
         return is_due and not was_idle
 
-    def restore(self, site: Site, kind: str, own_keys: list[str]) -> int:
+    def restore(self, context: DeleterContext, kind: str, own_keys: list[str]) -> int:
         """Returns how many are back. The looks take a fifth of one thread's time, unless the database is very slow."""
         began, count = time.monotonic(), 0
         try:
-            with site.begin() as connection:
+            with context.begin() as connection:
                 wanted = set(outbox.wanted_back(connection, kind)).difference(own_keys)
-            for finding in _restore_used(site, kind, sorted(wanted)):
+            for finding in _restore_used(context, kind, sorted(wanted)):
                 log.info("%s/%s ahead of its turn: %s: %s", kind, finding.subject, finding.type, finding.detail)
                 count += finding.type == "restored"
         except Exception as error:

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from .. import _say as say
 from .._errors import LeaseError
 from .._link.kafka import log
-from .catalog import Place
+from .catalog import TableColumn
 
 
 class Scope(NamedTuple):
@@ -15,10 +15,10 @@ class Scope(NamedTuple):
     is_strict: bool = True
     """False for the settings of 0.5.0, which read no other schema and so cannot be stopped by one."""
 
-    def ignores(self, place: Place) -> bool:
+    def ignores(self, place: TableColumn) -> bool:
         return any(fnmatchcase(place.label, pattern) for pattern in self.ignore)
 
-    def select(self, name: str, found: list[Place]) -> list[Place]:
+    def select(self, name: str, found: list[TableColumn]) -> list[TableColumn]:
         """The application's own come first. One that still has an obstacle is not to be read."""
         own = [place for place in found if place.is_own]
         places = own + [place for place in found if not (place.is_own or self.ignores(place))]

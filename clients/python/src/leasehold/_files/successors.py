@@ -5,21 +5,21 @@ import unicodedata
 
 from .. import _say as say
 from .._db import outbox
-from .site import Site
+from .context import DeleterContext
 
 RECHECK_S = 7 * 86400
 _RENAMES_MAX = 100  # it ends a circle
 
 
-def doubt_about(site: Site, kind: str, key: str, successor: str) -> str | None:
+def doubt_about(context: DeleterContext, kind: str, key: str, successor: str) -> str | None:
     """Why the unused file must stay, if it must. The row may have been renamed again since."""
     for _ in range(_RENAMES_MAX):
-        if _is_stored(site, key, successor):
-            is_same = _may_be_one_file(site, key, successor) and site.find_used([successor])
+        if _is_stored(context, key, successor):
+            is_same = _may_be_one_file(context, key, successor) and context.find_used([successor])
             return say.SUCCESSOR_ALIKE(successor) if is_same else None
-        if site.find_used([successor]):
+        if context.find_used([successor]):
             return say.SUCCESSOR_MISSING(successor)
-        with site.begin() as connection:
+        with context.begin() as connection:
             later = outbox.current().successors(connection, kind, successor)
         if not later:
             break
@@ -27,27 +27,27 @@ def doubt_about(site: Site, kind: str, key: str, successor: str) -> str | None:
     return None
 
 
-def _is_stored(site: Site, key: str, successor: str) -> bool:
+def _is_stored(context: DeleterContext, key: str, successor: str) -> bool:
     try:
-        return site.store._can_open(successor) or (site.has_quarantine and bool(site.quarantine.copies_of(successor)))
+        return context.store._can_open(successor) or (context.has_quarantine and bool(context.quarantine.copies_of(successor)))
     except Exception:
-        return not _gives_answers(site, key)
+        return not _gives_answers(context, key)
 
 
-def _gives_answers(site: Site, key: str) -> bool:
+def _gives_answers(context: DeleterContext, key: str) -> bool:
     """Tells a name that the store refuses from a worker that may only delete, which cannot have a quarantine."""
     try:
-        site.store._can_open(key)
+        context.store._can_open(key)
     except Exception:
-        if site.has_quarantine:
+        if context.has_quarantine:
             raise
         return False
     return True
 
 
-def _may_be_one_file(site: Site, key: str, successor: str) -> bool:
+def _may_be_one_file(context: DeleterContext, key: str, successor: str) -> bool:
     """A file system may ignore case, and a storage may tidy names without telling how."""
-    store = site.store
+    store = context.store
     if _folded(store._name_of(key)) != _folded(store._name_of(successor)):
         return False
     return store._may_be_one_file(key, successor) and store.exists(key)

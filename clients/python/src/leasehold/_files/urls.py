@@ -16,10 +16,10 @@ def url_key(base: str, *more: str) -> Callable[[str], str | None]:
     fragment are ignored, and the rest is decoded. A value that has no host and no leading slash is a key already.
     A URL under another base still keeps each file that it mentions.
     """
-    return Urls([base, *more])
+    return UrlKey([base, *more])
 
 
-class Urls:
+class UrlKey:
     def __init__(self, given: list[str]) -> None:
         bases = [(host, f"{path.rstrip('/')}/") for host, path in map(_parts_of, given)]
         if not all(path.startswith("/") for _, path in bases):

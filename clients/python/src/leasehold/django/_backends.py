@@ -23,7 +23,7 @@ _IN_MEMORY = 8 << 20
 
 
 def store_of(storage: Any) -> Store:
-    if isinstance(storage, _files.Several):
+    if isinstance(storage, _files.StorageGroup):
         return _Union(list(map(store_of, storage.members)))
     if isinstance(storage, FileSystemStorage):
         return _Folder(storage)

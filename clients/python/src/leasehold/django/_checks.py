@@ -91,7 +91,7 @@ def _picks_its_storage(field: Any) -> bool:
     own = [vars(one) for one in field.attr_class.__mro__ if not one.__module__.startswith("django.")]
     codes = (code for one in own if (code := getattr(one.get("__init__"), "__code__", None)))
     is_set = any(one.opname == "STORE_ATTR" and one.argval == "storage" for code in codes for one in dis.Bytecode(code))
-    return (is_set or any("storage" in one for one in own)) and not isinstance(_files.storage_in(field), _files.Several)
+    return (is_set or any("storage" in one for one in own)) and not isinstance(_files.storage_in(field), _files.StorageGroup)
 
 
 def _judge(setting: str, find_name: Callable[[], object]) -> int:

@@ -13,7 +13,7 @@ from django.db import DatabaseError, connections, router, transaction
 from .. import _say as say
 from .._db import outbox
 from .._files import columns
-from .._files.catalog import Place
+from .._files.catalog import TableColumn
 from .._frameworks import hooks
 from .._link.kafka import log
 from . import _changes, _files
@@ -149,7 +149,7 @@ def _is_replaced(field: Any, name: str) -> bool:
 def _is_named(field: Any, name: str) -> bool:
     db, names = connections[_database_of(field)], {name, _canonical(field, name)}
     table, column = map(db.ops.quote_name, (field.model._meta.db_table, field.column))
-    return not names.isdisjoint(columns._matches(db, Place(str(field), table, column, None, True), sorted(names)))
+    return not names.isdisjoint(columns._matches(db, TableColumn(str(field), table, column, None, True), sorted(names)))
 
 
 def _canonical(field: Any, name: str) -> str:

@@ -39,7 +39,7 @@ class BadKey(LookupError):
     """A key names a field that was renamed or removed, or was not made by `key_of`."""
 
 
-class Several:
+class StorageGroup:
     """The storages among which a field picks by row. A key does not tell which has the file, so the worker looks."""
 
     def __init__(self, members: list[Any]) -> None:
@@ -51,12 +51,12 @@ def storage_in(field: Any) -> Any:
     own = getattr(field, "storages", None)
     members = [one for one in own.values() if isinstance(one, Storage)] if isinstance(own, Mapping) else []
     if members or field in picked:
-        return Several([*(members or [field.storage]), *picked.get(field, ())])
+        return StorageGroup([*(members or [field.storage]), *picked.get(field, ())])
     return field.storage
 
 
 def members_of(storage: Any) -> list[Any]:
-    return storage.members if isinstance(storage, Several) else [storage]
+    return storage.members if isinstance(storage, StorageGroup) else [storage]
 
 
 def outbox_of(alias: str) -> Outbox:
@@ -128,7 +128,7 @@ def root_of(storage: Any) -> tuple[str, str] | None:
 
 def names_in(other: Any, storage: Any, names: Iterable[str]) -> dict[str, str]:
     """Maps what the other storage would call these files to their names. If in doubt, the two are the same."""
-    if isinstance(storage, Several) or isinstance(other, Several):
+    if isinstance(storage, StorageGroup) or isinstance(other, StorageGroup):
         names, pairs = list(names), itertools.product(members_of(other), members_of(storage))
         return {theirs: ours for pair in pairs for theirs, ours in names_in(*pair, names).items()}
     ours, theirs = root_of(storage), root_of(other)
@@ -140,7 +140,7 @@ def names_in(other: Any, storage: Any, names: Iterable[str]) -> dict[str, str]:
 
 def overlap(one: Any, other: Any) -> bool:
     """Whether a file may be in both storages."""
-    if isinstance(one, Several) or isinstance(other, Several):
+    if isinstance(one, StorageGroup) or isinstance(other, StorageGroup):
         return any(itertools.starmap(overlap, itertools.product(members_of(one), members_of(other))))
     ours, theirs = root_of(one), root_of(other)
     if ours is None or theirs is None:
@@ -158,7 +158,7 @@ def unwrapped(storage: Any) -> Any:
 
 def is_same(one: Any, other: Any) -> bool:
     """Only if that is certain, because a file is deleted through whichever of them its key names."""
-    if isinstance(one, Several) or isinstance(other, Several):
+    if isinstance(one, StorageGroup) or isinstance(other, StorageGroup):
         ours, theirs = members_of(one), members_of(other)
         return len(ours) == len(theirs) and all(map(is_same, ours, theirs))
     if unwrapped(one) is unwrapped(other):

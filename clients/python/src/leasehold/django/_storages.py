@@ -96,7 +96,7 @@ class Storages(Store):
 
     def _readable(self, folder: str, skip: Skip) -> Iterator[Listed]:
         """A storage that is a folder of another lists its own files, and one that several fields have lists once."""
-        watched = sorted(_files.watched().items(), key=lambda pair: isinstance(pair[1], _files.Several))
+        watched = sorted(_files.watched().items(), key=lambda pair: isinstance(pair[1], _files.StorageGroup))
         parts = [(prefix, one) for prefix, storage in watched for one in _files.members_of(storage)]
         roots = list(filter(None, (_files.root_of(one) for _, one in parts)))
         for at, (prefix, storage) in enumerate(parts):

@@ -22,16 +22,16 @@ import javax.sql.DataSource;
 import leasehold.annotation.Nullable;
 import leasehold.internal.files.Aliases;
 import leasehold.internal.files.Erasure;
-import leasehold.internal.files.Lookout;
-import leasehold.internal.files.Outage;
-import leasehold.internal.files.Proof;
+import leasehold.internal.files.EarlyRestore;
+import leasehold.internal.files.OutageDetector;
+import leasehold.internal.files.StoreCheck;
 import leasehold.internal.files.Quarantine;
 import leasehold.internal.files.Quarantine.Fate;
 import leasehold.internal.files.Report;
 import leasehold.internal.files.Restore;
-import leasehold.internal.files.Site;
+import leasehold.internal.files.DeleterContext;
 import leasehold.internal.files.Successors;
-import leasehold.internal.files.Survey;
+import leasehold.internal.files.AliasCache;
 import leasehold.internal.files.Usage;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Link;
@@ -76,10 +76,10 @@ public final class Deleter implements Handler<Batch, Exception> {
     private final Duration quarantine;
     private final Handler<String, Exception> after;
     private final Quarantine steps;
-    private final Proof proof;
-    private final Outage outage = new Outage();
-    private final Lookout lookout = new Lookout();
-    private final Survey survey;
+    private final StoreCheck proof;
+    private final OutageDetector outage = new OutageDetector();
+    private final EarlyRestore lookout = new EarlyRestore();
+    private final AliasCache survey;
     private final AtomicBoolean hasToldOfLoss = new AtomicBoolean();
 
     /** {@code delete} is called after the check has committed, and must accept a missing object. */
@@ -103,8 +103,8 @@ public final class Deleter implements Handler<Batch, Exception> {
         this.quarantine = quarantine;
         this.after = after;
         steps = new Quarantine(store);
-        proof = new Proof(store, steps, quarantine != null);
-        survey = new Survey(quarantine);
+        proof = new StoreCheck(store, steps, quarantine != null);
+        survey = new AliasCache(quarantine);
     }
 
     /** Gets the unused keys in the transaction of their last check, and gets them again on a retry. */
@@ -146,12 +146,12 @@ public final class Deleter implements Handler<Batch, Exception> {
     /** The same, but {@code confirm} gets the number of orphans before they are queued, and can decline. */
     public void report(Leasehold client, String kind, @Nullable String queue, Duration delay,
             Consumer<Finding> findings, Consumer<String> progress, LongPredicate confirm) throws Exception {
-        new Report(site(client, kind), Outbox.checkDelay(delay), findings, progress).run(queue, confirm);
+        new Report(context(client, kind), Outbox.checkDelay(delay), findings, progress).run(queue, confirm);
     }
 
     /** Deletes this file with its copies and versions now, even if it is in use, and records who asked and why. */
     public Finding erase(Leasehold client, String kind, String key, String actor, String reason) throws Exception {
-        return new Erasure(site(client, kind), key).run(actor, reason, after);
+        return new Erasure(context(client, kind), key).run(actor, reason, after);
     }
 
     /** Tests the store as a worker does before its first deletion. Logs and returns what is wrong with it. */
@@ -161,7 +161,7 @@ public final class Deleter implements Handler<Batch, Exception> {
 
     /** Brings these files back from the quarantine, and all that are in use. */
     public List<Finding> restore(Leasehold client, String kind, Collection<String> keys) throws Exception {
-        return new Restore(site(client, kind)).run(keys);
+        return new Restore(context(client, kind)).run(keys);
     }
 
     boolean hasQuarantine() {
@@ -197,7 +197,7 @@ public final class Deleter implements Handler<Batch, Exception> {
     }
 
     private String faultOfStore(Leasehold client, String kind, List<String> keys) throws Exception {
-        String fault = store == null || client.backend.isInProcess() ? null : proof.fault(keys, site(client, kind));
+        String fault = store == null || client.backend.isInProcess() ? null : proof.fault(keys, context(client, kind));
         if (fault != null) {
             Link.LOG.error("{}: {}", kind, fault);
         }
@@ -228,7 +228,7 @@ public final class Deleter implements Handler<Batch, Exception> {
                     Collections.shuffle(order.subList(at + 1, order.size()));
                     isShuffled = true;
                 }
-                if (++failures == Outage.FAILURES && mayWait) {
+                if (++failures == OutageDetector.FAILURES && mayWait) {
                     Duration delay = outage.delayFor(lease.name(), Link.now());
                     if (delay != null) {
                         return new Pause(delay, Say.STORE_DOWN.of(failures, Wire.reason(entry.reasonToRetry(), 300)));
@@ -242,7 +242,7 @@ public final class Deleter implements Handler<Batch, Exception> {
 
     private void restoreAhead(Item lease, List<String> keys, Check check) throws InterruptedException {
         if (quarantine != null && !lease.client.backend.isInProcess() && lookout.isDue()) {
-            for (long left = lookout.restore(site(lease.client, lease.kind(), check.aliases), keys); left > 0; left--) {
+            for (long left = lookout.restore(context(lease.client, lease.kind(), check.aliases), keys); left > 0; left--) {
                 lease.client.observer.deletionEnded(lease.kind(), "restored");
             }
         }
@@ -343,7 +343,7 @@ public final class Deleter implements Handler<Batch, Exception> {
         }
         String successor = OutboxTable.successorIn(entry.payload());
         if (successor != null && store != null) {
-            String doubt = new Successors(site(lease.client, lease.kind(), check.aliases), key).doubt(successor);
+            String doubt = new Successors(context(lease.client, lease.kind(), check.aliases), key).doubt(successor);
             if (doubt != null) {
                 Fate kept = keep(entry, doubt);
                 return new Fate(kept.name(), doubt, false, successor, kept.isLost());
@@ -400,17 +400,17 @@ public final class Deleter implements Handler<Batch, Exception> {
         }
     }
 
-    private Site site(Leasehold client, String kind) {
-        return site(client, kind, null);
+    private DeleterContext context(Leasehold client, String kind) {
+        return context(client, kind, null);
     }
 
     /** Without the aliases, it makes a survey of its own when it first needs one. */
-    private Site site(Leasehold client, String kind, Aliases known) {
+    private DeleterContext context(Leasehold client, String kind, Aliases known) {
         requireStore();
         var aliases = new AtomicReference<>(known);
         FileColumns columns = inUse instanceof FileColumns declared ? declared : null;
-        Site.Database transactions = work -> inTransaction(client, null, work);
-        Site.Check check = keys -> {
+        DeleterContext.Database transactions = work -> inTransaction(client, null, work);
+        DeleterContext.Check check = keys -> {
             Map<String, String> used = new HashMap<>();
             int size = columns != null ? keys.size() : Usage.KEYS_PER_QUESTION;
             for (int at = 0; at < keys.size(); at += size) {
@@ -422,9 +422,9 @@ public final class Deleter implements Handler<Batch, Exception> {
             }
             return used;
         };
-        var declared = columns == null ? new Site.Declared(List.of(), new FileColumns().scope, check)
-                : new Site.Declared(columns.columns, columns.scope, columns::namedInCode);
-        return new Site(kind, client.outbox(kind), store, steps, transactions, check, declared, quarantine != null);
+        var declared = columns == null ? new DeleterContext.Declared(List.of(), new FileColumns().scope, check)
+                : new DeleterContext.Declared(columns.columns, columns.scope, columns::namedInCode);
+        return new DeleterContext(kind, client.outbox(kind), store, steps, transactions, check, declared, quarantine != null);
     }
 
     /** The lease checks the commit; it may be null. */

@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 import leasehold.annotation.Nullable;
 import leasehold.internal.files.Column;
 import leasehold.internal.files.Scope;
-import leasehold.internal.files.Urls;
+import leasehold.internal.files.UrlKey;
 
 /**
  * A check for a {@link Deleter} that searches these columns, and remembers which of them has kept a file. A column is
@@ -43,7 +43,7 @@ public final class FileColumns implements Deleter.InUse {
      * A URL under another base still keeps each file that it mentions.
      */
     public static UnaryOperator<@Nullable String> urlKey(String base, String... more) {
-        return new Urls(Stream.concat(Stream.of(base), Stream.of(more)).toList());
+        return new UrlKey(Stream.concat(Stream.of(base), Stream.of(more)).toList());
     }
 
     /** Adds a column whose values are keys. An array, JSON or a large object of PostgreSQL is searched as a text. */

@@ -4,7 +4,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import leasehold.internal.files.Folder;
+import leasehold.internal.files.FolderStore;
 
 /** What a {@link Deleter} needs for its quarantine and its report. The quarantine is the folder .quarantine/. */
 public interface Store {
@@ -13,7 +13,7 @@ public interface Store {
 
     /** A folder of a file system. Only its owner can enter the quarantine, so a web server's user cannot. */
     static Store of(Path folder) {
-        return new Folder(folder);
+        return new FolderStore(folder);
     }
 
     /** It must accept a missing object. */

@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Stream;
-import leasehold.internal.files.Originals;
+import leasehold.internal.files.DerivedFiles;
 import leasehold.internal.jdbc.Dialect;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
@@ -126,7 +126,7 @@ class FileNamesTest {
     @TestFactory
     Stream<DynamicTest> derived() {
         return each("derived", 3, row -> {
-            try (var originals = new Originals()) {
+            try (var originals = new DerivedFiles()) {
                 originals.add(row.get(0));
                 assertEquals(row.get(2).equals("yes") ? Map.of(row.get(1), row.get(0)) : Map.of(),
                         originals.find(List.of(row.get(1))));

@@ -26,13 +26,13 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 import leasehold.internal.files.Catalog;
-import leasehold.internal.files.Catalog.Place;
+import leasehold.internal.files.Catalog.TableColumn;
 import leasehold.internal.files.Mentions;
-import leasehold.internal.files.Outage;
-import leasehold.internal.files.Proof;
+import leasehold.internal.files.OutageDetector;
+import leasehold.internal.files.StoreCheck;
 import leasehold.internal.files.Quarantine;
 import leasehold.internal.files.Scope;
-import leasehold.internal.files.Sieve;
+import leasehold.internal.files.NameFilter;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
@@ -123,8 +123,8 @@ class FileRulesTest {
             }
             List<Path> before = filesIn(folder);
             Store store = row.get(4).equals("-") ? Store.of(folder) : new Flawed(Store.of(folder), row.get(4));
-            var proof = new Proof(store, new Quarantine(store), row.get(0).equals("on"));
-            String fault = proof.fault(List.of("due"), new Proof.Evidence() {
+            var proof = new StoreCheck(store, new Quarantine(store), row.get(0).equals("on"));
+            String fault = proof.fault(List.of("due"), new StoreCheck.Evidence() {
                 @Override
                 public List<String> sample() {
                     return row.get(2).equals("-") ? List.of() : words(row.get(2));
@@ -150,7 +150,7 @@ class FileRulesTest {
     @TestFactory
     Stream<DynamicTest> outages() {
         return each("outages", 2, row -> {
-            var outage = new Outage();
+            var outage = new OutageDetector();
             Duration last = null;
             for (String event : words(row.get(0))) {
                 long now = 1000 * Long.parseLong(event.split("@")[1]);
@@ -239,17 +239,17 @@ class FileRulesTest {
     }
 
     private static boolean passesSieve(String name, String text) {
-        var sieve = new Sieve();
+        var sieve = new NameFilter();
         sieve.add(Mentions.stemOf(name));
         return sieve.find(text).contains(Mentions.stemOf(name));
     }
 
     private static String select(boolean isStrict, String schemas) {
-        List<Place> found = Stream.of(schemas.split(" ")).map(one -> new Place(one.replace("!", "") + ".t.c", "", "",
+        List<TableColumn> found = Stream.of(schemas.split(" ")).map(one -> new TableColumn(one.replace("!", "") + ".t.c", "", "",
                 one.endsWith("!") ? "hidden" : null, one.startsWith("own"))).toList();
         try {
             return new Scope(List.of(Scope.glob("backup.*"), Scope.glob("own.*")), isStrict).select("t.c", found)
-                    .stream().filter(place -> place.obstacle() == null).map(Place::label)
+                    .stream().filter(place -> place.obstacle() == null).map(TableColumn::label)
                     .collect(Collectors.joining(" "));
         } catch (LeaseException refusal) {
             return refusal.getMessage();

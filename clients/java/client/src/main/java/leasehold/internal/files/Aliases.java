@@ -36,7 +36,7 @@ public final class Aliases {
     /** It knows only the links. */
     Aliases(Store store) throws IOException {
         this.store = store;
-        if (store instanceof Folder folder) {
+        if (store instanceof FolderStore folder) {
             folder.links((link, target) -> {
                 links.computeIfAbsent(target, any -> new HashSet<>()).add(link);
                 linkKeys.add(link);
@@ -44,7 +44,7 @@ public final class Aliases {
         }
     }
 
-    public static Aliases survey(Store store, Site.Database database, List<Column> columns, Scope scope)
+    public static Aliases survey(Store store, DeleterContext.Database database, List<Column> columns, Scope scope)
             throws Exception {
         var aliases = new Aliases(store);
         Spelling spelling = Spelling.of(store);

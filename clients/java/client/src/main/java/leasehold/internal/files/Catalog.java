@@ -85,30 +85,30 @@ public final class Catalog {
      *     text, and a scalar is none; or null
      * @param text SQL that adds to a number the text of its large object, which is how Hibernate stores a Lob
      */
-    public record Place(String label, String table, String value, String obstacle, boolean isOwn, String sort,
+    public record TableColumn(String label, String table, String value, String obstacle, boolean isOwn, String sort,
             String text) {
-        public Place(String label, String table, String value, String obstacle, boolean isOwn) {
+        public TableColumn(String label, String table, String value, String obstacle, boolean isOwn) {
             this(label, table, value, obstacle, isOwn, null, value);
         }
 
-        Place asOwn() {
-            return new Place(label, table, value, obstacle, true, sort, text);
+        TableColumn asOwn() {
+            return new TableColumn(label, table, value, obstacle, true, sort, text);
         }
     }
 
     private Catalog() {}
 
     /** Without a schema, those of all tenants. On MySQL, a database with an outbox of its own is taken for a copy. */
-    static List<Place> placesOf(Connection connection, String schema, String table, String column)
+    static List<TableColumn> placesOf(Connection connection, String schema, String table, String column)
             throws SQLException {
-        List<Place> places = Dialect.of(connection) == Dialect.POSTGRESQL
+        List<TableColumn> places = Dialect.of(connection) == Dialect.POSTGRESQL
                 ? ask(connection, POSTGRESQL, schema, table, column)
                 : ask(connection, MYSQL_SELECT + MYSQL_NAMED, schema, schema, table, table, column);
         return schema == null ? places
-                : places.stream().map(Place::asOwn).toList();
+                : places.stream().map(TableColumn::asOwn).toList();
     }
 
-    static List<Place> textPlaces(Connection connection) throws SQLException {
+    static List<TableColumn> textPlaces(Connection connection) throws SQLException {
         return switch (Dialect.of(connection)) {
             case POSTGRESQL -> ask(connection, POSTGRESQL, null, null, null);
             case MYSQL -> ask(connection, MYSQL_SELECT + MYSQL_TEXTS);
@@ -116,9 +116,9 @@ public final class Catalog {
         };
     }
 
-    private static List<Place> ask(Connection connection, String sql, Object... arguments) throws SQLException {
+    private static List<TableColumn> ask(Connection connection, String sql, Object... arguments) throws SQLException {
         return Dialect.query(connection, sql, arguments).stream()
-                .map(row -> new Place(row.get(0), row.get(1), row.get(2), row.get(3), row.get(4) != null,
+                .map(row -> new TableColumn(row.get(0), row.get(1), row.get(2), row.get(3), row.get(4) != null,
                         row.get(5), Objects.requireNonNullElse(row.get(6), row.get(2))))
                 .toList();
     }

@@ -17,7 +17,7 @@ import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import leasehold.LeaseException;
-import leasehold.internal.files.Catalog.Place;
+import leasehold.internal.files.Catalog.TableColumn;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Rows;
 import leasehold.internal.link.Wire;
@@ -50,7 +50,7 @@ public record Column(String table, String column, boolean contains, UnaryOperato
 
     /** What the report learns from a column. */
     interface Uses {
-        void add(Sort sort, String value, Place place);
+        void add(Sort sort, String value, TableColumn place);
     }
 
     public static Column named(String name, boolean contains, UnaryOperator<String> key) {
@@ -64,7 +64,7 @@ public record Column(String table, String column, boolean contains, UnaryOperato
     /** Each of the keys that it has, with the first place. A lenient collation adds other spellings. */
     public Map<String, String> find(Connection connection, List<String> keys, Scope scope) throws SQLException {
         Map<String, String> found = new HashMap<>();
-        for (Place place : keys.isEmpty() ? List.<Place>of() : select(connection, scope)) {
+        for (TableColumn place : keys.isEmpty() ? List.<TableColumn>of() : select(connection, scope)) {
             if (place.obstacle() == null) {
                 findIn(connection, place, keys, named -> found.putIfAbsent(named, place.label()));
             }
@@ -72,7 +72,7 @@ public record Column(String table, String column, boolean contains, UnaryOperato
         return found;
     }
 
-    private void findIn(Connection connection, Place place, List<String> keys, Consumer<String> each)
+    private void findIn(Connection connection, TableColumn place, List<String> keys, Consumer<String> each)
             throws SQLException {
         if (isText(place)) {
             var mentions = new Mentions(keys);
@@ -88,7 +88,7 @@ public record Column(String table, String column, boolean contains, UnaryOperato
             values(connection, place, "", keys, value -> {
                 String named = keyIn(value);
                 Stream.of(value, named).filter(asked::contains).forEach(each);
-                if (key != null && (named == null ? key instanceof Urls : UNDECODED.matcher(named).find())) {
+                if (key != null && (named == null ? key instanceof UrlKey : UNDECODED.matcher(named).find())) {
                     mentions.find(value).forEach(each);
                 }
             });
@@ -97,7 +97,7 @@ public record Column(String table, String column, boolean contains, UnaryOperato
 
     /** All that {@link #find} could find, in one pass. */
     void uses(Connection connection, Scope scope, Uses uses) throws SQLException {
-        for (Place place : select(connection, scope)) {
+        for (TableColumn place : select(connection, scope)) {
             if (place.obstacle() != null) {
                 uses.add(Sort.UNCHECKED, place.obstacle(), place);
                 continue;
@@ -120,7 +120,7 @@ public record Column(String table, String column, boolean contains, UnaryOperato
     /** Some keys from both ends, because the oldest rows' files may be lost. */
     List<String> sample(Connection connection, Scope scope) throws SQLException {
         List<String> found = new ArrayList<>();
-        for (Place place : select(connection, scope)) {
+        for (TableColumn place : select(connection, scope)) {
             if (place.obstacle() == null && !isText(place)) {
                 for (String order : List.of("", " ORDER BY 1", " ORDER BY 1 DESC")) {
                     values(connection, place, order + " LIMIT " + SAMPLE, List.of(), found::add);
@@ -132,7 +132,7 @@ public record Column(String table, String column, boolean contains, UnaryOperato
 
     /** The names that a store with this spelling may change. */
     void unusual(Connection connection, Scope scope, Spelling spelling, Consumer<String> each) throws SQLException {
-        for (Place place : select(connection, scope)) {
+        for (TableColumn place : select(connection, scope)) {
             boolean hasNoPaths = "scalar".equals(place.sort()) || "bytes".equals(place.sort());
             if (place.obstacle() != null || hasNoPaths || !isKey(place)) {
                 continue;
@@ -146,26 +146,26 @@ public record Column(String table, String column, boolean contains, UnaryOperato
         }
     }
 
-    boolean isText(Place place) {
+    boolean isText(TableColumn place) {
         return contains || "compound".equals(place.sort());
     }
 
     /** A key function gets a compound value whole. */
-    private boolean isKey(Place place) {
+    private boolean isKey(TableColumn place) {
         return key != null || !isText(place);
     }
 
-    private List<Place> select(Connection connection, Scope scope) throws SQLException {
-        List<Place> places = scope.select(table + "." + column, places(connection));
+    private List<TableColumn> select(Connection connection, Scope scope) throws SQLException {
+        List<TableColumn> places = scope.select(table + "." + column, places(connection));
         places.stream().filter(one -> contains && "scalar".equals(one.sort()) && one.text().equals(one.value()))
                 .forEach(one -> Scope.warnOnce(Say.COLUMN_NOT_TEXTUAL.of(one.label())));
         return places;
     }
 
     /** The catalog lacks an entity's subselect, and the test kit's H2. */
-    List<Place> places(Connection connection) throws SQLException {
+    List<TableColumn> places(Connection connection) throws SQLException {
         if (table.strip().startsWith("(") || Dialect.of(connection) == Dialect.OTHER) {
-            return List.of(new Place(table + "." + column, table + " t", column, null, true));
+            return List.of(new TableColumn(table + "." + column, table + " t", column, null, true));
         }
         String[] parts = unquoted(table).split("\\.");
         return Catalog.placesOf(connection, parts.length > 1 ? parts[parts.length - 2] : null, parts[parts.length - 1],
@@ -185,13 +185,13 @@ public record Column(String table, String column, boolean contains, UnaryOperato
         return name.replaceAll("[\"`]", "");
     }
 
-    private static void values(Connection connection, Place place, String end, List<String> keys,
+    private static void values(Connection connection, TableColumn place, String end, List<String> keys,
             Consumer<String> each) throws SQLException {
         read(connection, place, place.value(), place.value() + " IS NOT NULL" + end, List.of(), keys, each);
     }
 
     /** Those that match one of the LIKE patterns, or all. */
-    private static void texts(Connection connection, Place place, List<String> patterns, List<String> keys,
+    private static void texts(Connection connection, TableColumn place, List<String> patterns, List<String> keys,
             Consumer<String> each) throws SQLException {
         String condition = patterns.isEmpty() ? place.value() + " IS NOT NULL"
                 : String.join(" OR ", Collections.nCopies(patterns.size(), place.text() + " LIKE ?"));
@@ -199,14 +199,14 @@ public record Column(String table, String column, boolean contains, UnaryOperato
     }
 
     /** On PostgreSQL, a lenient collation has no LIKE. */
-    private static void untidy(Connection connection, Place place, Consumer<String> each) throws SQLException {
+    private static void untidy(Connection connection, TableColumn place, Consumer<String> each) throws SQLException {
         String compared = place.value() + (Dialect.of(connection) == Dialect.POSTGRESQL ? "::text COLLATE \"C\"" : "");
         List<String> patterns = Spelling.UNTIDY_PATTERNS;
         String condition = String.join(" OR ", Collections.nCopies(patterns.size(), compared + " LIKE ? ESCAPE '!'"));
         read(connection, place, place.value(), condition, patterns, List.of(), each);
     }
 
-    private static void read(Connection connection, Place place, String selected, String condition,
+    private static void read(Connection connection, TableColumn place, String selected, String condition,
             List<String> patterns, List<String> keys, Consumer<String> each) throws SQLException {
         boolean isBytes = "bytes".equals(place.sort()); // a driver would replace what is not UTF-8
         boolean isAscii = String.join("", keys).chars().allMatch(one -> one < 128);
@@ -232,7 +232,7 @@ public record Column(String table, String column, boolean contains, UnaryOperato
         }
     }
 
-    private static List<String> matches(Connection connection, Place place, List<String> keys) throws SQLException {
+    private static List<String> matches(Connection connection, TableColumn place, List<String> keys) throws SQLException {
         String sql = "SELECT " + place.value() + " FROM " + place.table() + " WHERE " + place.value() + " IN ("
                 + String.join(", ", Collections.nCopies(keys.size(), "?")) + ")";
         try {

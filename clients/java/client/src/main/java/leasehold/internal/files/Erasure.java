@@ -23,17 +23,17 @@ public final class Erasure {
     /** MySQL's column cannot hold a list of a thousand versions. */
     private static final int REASON_MAX = 2000;
 
-    private final Site site;
+    private final DeleterContext context;
     private final String name;
     /** The file's own, and then those to which it is a link. */
     private final List<String> keys = new ArrayList<>();
     private final List<String> remaining = new ArrayList<>();
     private Exception unlisted;
 
-    public Erasure(Site site, String name) {
-        this.site = site;
+    public Erasure(DeleterContext context, String name) {
+        this.context = context;
         this.name = name;
-        keys.add(site.store().canonicalKey(name));
+        keys.add(context.store().canonicalKey(name));
     }
 
     /** The record comes first, because a crash must not lose who asked. */
@@ -59,7 +59,7 @@ public final class Erasure {
             for (String key : keys) {
                 after.handle(key);
             }
-            used = site.check().findUsed(keys);
+            used = context.check().findUsed(keys);
         } catch (Exception error) {
             return finding("failed", remaining.isEmpty() ? Say.ERASE_UNFINISHED.of(error) : detail);
         }
@@ -77,10 +77,10 @@ public final class Erasure {
 
     private void followLinks() throws Exception {
         for (int at = 0; at < keys.size(); at++) {
-            List<String> places = new ArrayList<>(site.quarantine().copiesOf(keys.get(at)));
+            List<String> places = new ArrayList<>(context.quarantine().copiesOf(keys.get(at)));
             places.add(keys.get(at));
             for (String place : places) {
-                String target = Links.targetOf(site.store(), place);
+                String target = Links.targetOf(context.store(), place);
                 if (target != null && !Links.isFolder(target) && !keys.contains(target)) {
                     (Links.isFileOfStore(target) ? keys : remaining).add(target);
                 }
@@ -91,9 +91,9 @@ public final class Erasure {
     private void delete() throws Exception {
         for (int round = 0; round < 2; round++) { // a worker may be moving it in either direction
             for (int at = keys.size() - 1; at >= 0; at--) { // after a failure, a link still leads to what is left
-                site.store().delete(keys.get(at));
+                context.store().delete(keys.get(at));
             }
-            site.quarantine().delete(copies());
+            context.quarantine().delete(copies());
         }
         if (isAnywhere()) {
             throw new IOException("the store still has it");
@@ -101,7 +101,7 @@ public final class Erasure {
         List<Quarantine.Version> versions = versions();
         for (Quarantine.Version version : versions) {
             try {
-                site.store().deleteStoredVersion(version.key(), version.id());
+                context.store().deleteStoredVersion(version.key(), version.id());
             } catch (Exception error) {
                 Link.LOG.warn("version {} of {} was not deleted: {}", version.id(), version.key(), error.toString());
             }
@@ -112,16 +112,16 @@ public final class Erasure {
     }
 
     private List<String> copies() throws Exception {
-        List<String> copies = new ArrayList<>(site.quarantine().copiesOf(name));
+        List<String> copies = new ArrayList<>(context.quarantine().copiesOf(name));
         for (String target : keys.subList(1, keys.size())) {
-            copies.addAll(0, site.quarantine().copiesOf(target));
+            copies.addAll(0, context.quarantine().copiesOf(target));
         }
         return copies;
     }
 
     private boolean isAnywhere() throws Exception {
         for (String key : keys) {
-            if (site.store().exists(key)) {
+            if (context.store().exists(key)) {
                 return true;
             }
         }
@@ -133,7 +133,7 @@ public final class Erasure {
         List<Quarantine.Version> versions = new ArrayList<>();
         try {
             for (String key : keys) {
-                versions.addAll(site.quarantine().versionsOf(key));
+                versions.addAll(context.quarantine().versionsOf(key));
             }
         } catch (Exception error) {
             unlisted = error;
@@ -144,8 +144,8 @@ public final class Erasure {
     /** A repetition calls the hook again. */
     private boolean wasAskedFor() throws Exception {
         boolean[] answer = new boolean[1];
-        site.database().inTransaction(connection ->
-                answer[0] = site.outbox().table().hasFate(connection, site.kind(), recordKey(keys.get(0))));
+        context.database().inTransaction(connection ->
+                answer[0] = context.outbox().table().hasFate(connection, context.kind(), recordKey(keys.get(0))));
         return answer[0];
     }
 
@@ -157,8 +157,8 @@ public final class Erasure {
 
     private String note(String fate, String text) throws Exception {
         List<String> all = keys.stream().flatMap(key -> Stream.of(key, recordKey(key))).toList();
-        site.database().inTransaction(connection ->
-                site.outbox().table().remember(connection, site.kind(), all, fate, Wire.reason(text, REASON_MAX)));
+        context.database().inTransaction(connection ->
+                context.outbox().table().remember(connection, context.kind(), all, fate, Wire.reason(text, REASON_MAX)));
         return text;
     }
 

@@ -64,7 +64,7 @@ record FolderPaths(Path root) {
     private String keyAt(Path path) {
         Path top = real(root);
         Path file = path.getParent() == null ? path : real(path.getParent()).resolve(path.getFileName()).normalize();
-        return file.startsWith(top) && !file.equals(top) ? Folder.keyOf(top, file) : null;
+        return file.startsWith(top) && !file.equals(top) ? FolderStore.keyOf(top, file) : null;
     }
 
     /** Resolves as much of the path as exists. */

@@ -25,7 +25,7 @@ public final class Links {
 
     /** Null unless this is a link. A folder's key ends with a slash, and a place outside is an absolute path. */
     static String targetOf(Store store, String key) {
-        return store instanceof Folder folder ? folder.paths().targetOf(key) : null;
+        return store instanceof FolderStore folder ? folder.paths().targetOf(key) : null;
     }
 
     static boolean isFolder(String target) {

@@ -30,16 +30,16 @@ final class Orphans implements Closeable {
         void take(String key, long size, String doubt) throws Exception;
     }
 
-    private final Site site;
+    private final DeleterContext context;
     private final Consumer<Finding> out;
     private final Spool unnamed = new Spool();
     private final Spool values = new Spool();
     private final Spool strays = new Spool();
-    private final Originals originals = new Originals();
+    private final DerivedFiles originals = new DerivedFiles();
     private final Map<String, Long> used = new HashMap<>();
 
-    Orphans(Site site, Consumer<Finding> out) throws IOException {
-        this.site = site;
+    Orphans(DeleterContext context, Consumer<Finding> out) throws IOException {
+        this.context = context;
         this.out = out;
     }
 
@@ -71,7 +71,7 @@ final class Orphans implements Closeable {
     void judge(Aliases aliases) throws Exception {
         List<String[]> page = new ArrayList<>();
         unnamed.read(row -> {
-            if (page.add(row) && page.size() == Site.PAGE) {
+            if (page.add(row) && page.size() == DeleterContext.PAGE) {
                 judge(page, aliases);
             }
         });
@@ -112,7 +112,7 @@ final class Orphans implements Closeable {
             }
             out.accept(new Finding("orphan", row[0], Long.valueOf(row[1]),
                     isOld ? "older than the delay" : "newer than the delay"));
-            if (isOld && !site.store().canonicalKey(row[0]).equals(row[0])) {
+            if (isOld && !context.store().canonicalKey(row[0]).equals(row[0])) {
                 strays.add(row[0], row[1], "the store opens another file under this name");
             } else if (isOld && aliases.isTarget(row[0])) {
                 strays.add(row[0], row[1], "a link leads to it, and must be purged first");
@@ -171,7 +171,7 @@ final class Orphans implements Closeable {
     }
 
     private void enqueue(List<String> keys, Duration delay) throws Exception {
-        site.database().inTransaction(connection -> site.outbox().enqueueAll(connection, keys, null, delay));
+        context.database().inTransaction(connection -> context.outbox().enqueueAll(connection, keys, null, delay));
         keys.clear();
     }
 

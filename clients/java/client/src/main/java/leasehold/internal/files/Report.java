@@ -15,7 +15,7 @@ import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import leasehold.Finding;
 import leasehold.LeaseException;
-import leasehold.internal.files.Catalog.Place;
+import leasehold.internal.files.Catalog.TableColumn;
 import leasehold.internal.text.Say;
 
 /** Compares the store, the columns and the outbox. Each is read once into temporary files, so memory stays flat. */
@@ -60,7 +60,7 @@ public final class Report {
         }
     }
 
-    private final Site site;
+    private final DeleterContext context;
     private final Duration delay;
     private final Consumer<Finding> out;
     private final Consumer<String> progress;
@@ -76,20 +76,20 @@ public final class Report {
     private final Set<String> unlistedSuccessors = new HashSet<>();
     private final Spelling spelling;
     private Aliases aliases;
-    private Sieve sieve;
+    private NameFilter sieve;
     private Orphans orphans;
 
-    public Report(Site site, Duration delay, Consumer<Finding> out, Consumer<String> progress) {
-        this.site = site;
+    public Report(DeleterContext context, Duration delay, Consumer<Finding> out, Consumer<String> progress) {
+        this.context = context;
         this.delay = delay;
         this.out = out;
         this.progress = progress;
-        spelling = Spelling.of(site.store());
+        spelling = Spelling.of(context.store());
     }
 
     /** {@code queue} is the prefix of the orphans to queue, or null. */
     public void run(String queue, LongPredicate confirm) throws Exception {
-        try (var unnamed = new Orphans(site, this::tell)) {
+        try (var unnamed = new Orphans(context, this::tell)) {
             orphans = unnamed;
             while (parts.size() < PARTS) {
                 parts.add(new Spool());
@@ -98,7 +98,7 @@ public final class Report {
             compare();
             orphans.judge(aliases);
             remark();
-            var search = new Search(site, usedNames, names);
+            var search = new ColumnSearch(context, usedNames, names);
             search.run(out, progress);
             orphans.byFolder(Objects.toString(queue, ""), search.found);
             for (String type : List.of("used", "queued", "quarantined", "orphan", "derived", "mentioned", "missing")) {
@@ -132,17 +132,17 @@ public final class Report {
 
     /** The columns come last, when the sieve has every name. */
     private void read() throws Exception {
-        site.database().inTransaction(connection -> {
-            for (Column column : site.declared().columns()) {
+        context.database().inTransaction(connection -> {
+            for (Column column : context.declared().columns()) {
                 if (sieve == null && column.places(connection).stream().anyMatch(column::isText)) {
-                    sieve = new Sieve();
+                    sieve = new NameFilter();
                 }
             }
         });
-        successors.putAll(site.successors(null));
+        successors.putAll(context.successors(null));
         unlistedSuccessors.addAll(successors.values());
         Instant old = Instant.now().minus(delay);
-        site.list("", one -> {
+        context.list("", one -> {
             unlistedSuccessors.remove(one.key());
             String original = Quarantine.originalOf(one.key());
             note("objects", Objects.toString(original, one.key()),
@@ -152,11 +152,11 @@ public final class Report {
             throw new LeaseException(Say.STORE_EMPTY.of());
         }
         progress.accept("read all " + countOf("objects") + " objects");
-        aliases = new Aliases(site.store());
-        site.database().inTransaction(connection -> {
-            site.outbox().table().keys(connection, site.kind(), key -> note("queued keys", keyOf(key), "queued", ""));
-            for (Column column : site.declared().columns()) {
-                column.uses(connection, site.declared().scope(), this::noteUse);
+        aliases = new Aliases(context.store());
+        context.database().inTransaction(connection -> {
+            context.outbox().table().keys(connection, context.kind(), key -> note("queued keys", keyOf(key), "queued", ""));
+            for (Column column : context.declared().columns()) {
+                column.uses(connection, context.declared().scope(), this::noteUse);
             }
         });
         progress.accept("read all " + countOf("rows") + " rows");
@@ -171,7 +171,7 @@ public final class Report {
         tick(source);
     }
 
-    private void noteUse(Column.Sort sort, String value, Place place) {
+    private void noteUse(Column.Sort sort, String value, TableColumn place) {
         String isOwn = String.valueOf(place.isOwn());
         switch (sort) {
             case UNCHECKED -> unchecked.put(place.label(), value);
@@ -189,7 +189,7 @@ public final class Report {
     }
 
     private String keyOf(String name) {
-        return spelling.mayChange(name) ? site.store().canonicalKey(name) : name;
+        return spelling.mayChange(name) ? context.store().canonicalKey(name) : name;
     }
 
     /** A key's facts go to the same part as the mentions of its name. */
@@ -243,9 +243,9 @@ public final class Report {
     }
 
     private void check(Map<String, Facts> doubtful) throws Exception {
-        Map<String, String> used = site.declared().rest().findUsed(List.copyOf(doubtful.keySet()));
+        Map<String, String> used = context.declared().rest().findUsed(List.copyOf(doubtful.keySet()));
         var linked = doubtful.keySet().stream().filter(key -> !used.containsKey(key) && aliases.isLinked(key)).toList();
-        site.check().findUsed(linked).forEach((key, reason) -> {
+        context.check().findUsed(linked).forEach((key, reason) -> {
             if (reason != null) { // otherwise only a lenient collation matches, and the row opens another file
                 used.put(key, reason);
             }
@@ -257,7 +257,7 @@ public final class Report {
     }
 
     private void judge(String key, Facts facts, boolean isUsed, String reason) throws Exception {
-        if (isUsed ? usedNames.size() < USED_SAMPLE : names.size() < Site.PAGE) {
+        if (isUsed ? usedNames.size() < USED_SAMPLE : names.size() < DeleterContext.PAGE) {
             (isUsed ? usedNames : names).add(key);
         }
         if (isUsed && facts.size != null) {
@@ -265,7 +265,7 @@ public final class Report {
             orphans.addUsed(key);
         } else if (facts.isQueued) {
             orphans.addQueued(key);
-            Links.targetsOf(site.store(), key).forEach(orphans::addQueued);
+            Links.targetsOf(context.store(), key).forEach(orphans::addQueued);
         }
         if (!facts.isQueued && facts.copySize != null) {
             orphans.addCopy(key, facts.copySize);
@@ -294,28 +294,28 @@ public final class Report {
     private String verdictOnUnused(String key) throws Exception {
         String successor = successors.get(key);
         boolean isSuspect = unlistedSuccessors.contains(successor) || aliases.isLink(successor);
-        String doubt = isSuspect ? new Successors(site, key).doubt(successor) : null;
+        String doubt = isSuspect ? new Successors(context, key).doubt(successor) : null;
         if (doubt != null) {
             return "would be kept: " + doubt;
         }
-        return site.hasQuarantine() ? "would be quarantined" : "would be deleted";
+        return context.hasQuarantine() ? "would be quarantined" : "would be deleted";
     }
 
     /** It may have been uploaded since the listing. A store may refuse to look for a value that is no key. */
     private boolean isMissing(String key) {
         try {
-            return !Links.canOpen(site.store(), key);
+            return !Links.canOpen(context.store(), key);
         } catch (Exception refusal) {
             return true;
         }
     }
 
-    private void refuseInDoubt(Search search) {
+    private void refuseInDoubt(ColumnSearch search) {
         unchecked.forEach((label, obstacle) -> {
             throw new LeaseException(Say.ORPHANS_IN_DOUBT.of(label, obstacle));
         });
         search.namingUnused.forEach((label, isRead) -> {
-            if (!isRead || names.size() == Site.PAGE) {
+            if (!isRead || names.size() == DeleterContext.PAGE) {
                 throw new LeaseException(Say.ORPHANS_NAMED.of(label));
             }
         });

@@ -12,11 +12,11 @@ import leasehold.internal.text.Say;
 
 /** Brings files back from the quarantine. It goes by the store, so it also works after a restore of the database. */
 public final class Restore {
-    private final Site site;
+    private final DeleterContext context;
     private final List<Finding> findings = new ArrayList<>();
 
-    public Restore(Site site) {
-        this.site = site;
+    public Restore(DeleterContext context) {
+        this.context = context;
     }
 
     public List<Finding> run(Collection<String> named) throws Exception {
@@ -25,12 +25,12 @@ public final class Restore {
         }
         List<String> page = new ArrayList<>();
         try (Spool keys = new Spool()) {
-            site.list(Quarantine.FOLDER,
+            context.list(Quarantine.FOLDER,
                     copy -> Optional.ofNullable(Quarantine.originalOf(copy.key())).ifPresent(keys::add),
                     (folder, error) -> findings.add(new Finding("failed", folder, null,
                             Say.FOLDER_UNREADABLE.of(error))));
             keys.read(row -> {
-                if (page.add(row[0]) && page.size() == Site.PAGE) {
+                if (page.add(row[0]) && page.size() == DeleterContext.PAGE) {
                     ifUsed(page);
                     page.clear();
                 }
@@ -41,8 +41,8 @@ public final class Restore {
 
     /** Returns all findings so far. */
     List<Finding> ifUsed(List<String> page) throws Exception {
-        for (Map.Entry<String, String> used : new TreeMap<>(site.check().findUsed(page)).entrySet()) {
-            if (!site.store().exists(site.store().canonicalKey(used.getKey()))) {
+        for (Map.Entry<String, String> used : new TreeMap<>(context.check().findUsed(page)).entrySet()) {
+            if (!context.store().exists(context.store().canonicalKey(used.getKey()))) {
                 findings.add(restore(used.getKey(), used.getValue()));
             }
         }
@@ -51,19 +51,19 @@ public final class Restore {
 
     /** The key's lock keeps a purge away meanwhile. */
     private Finding restore(String name, String reason) throws InterruptedException {
-        String key = site.store().canonicalKey(name);
+        String key = context.store().canonicalKey(name);
         try {
-            List<String> copies = site.quarantine().copiesOf(name);
+            List<String> copies = context.quarantine().copiesOf(name);
             if (copies.isEmpty()) {
                 return new Finding("failed", key, null, "it is not in the quarantine");
             }
-            if (site.store().exists(key)) {
+            if (context.store().exists(key)) {
                 return new Finding("failed", key, null, Say.KEY_TAKEN.of());
             }
-            site.database().inTransaction(connection -> {
-                site.outbox().reference(connection, key);
-                site.outbox().table().remember(connection, site.kind(), List.of(key), "restored", reason);
-                site.quarantine().bringBack(key, copies);
+            context.database().inTransaction(connection -> {
+                context.outbox().reference(connection, key);
+                context.outbox().table().remember(connection, context.kind(), List.of(key), "restored", reason);
+                context.quarantine().bringBack(key, copies);
             });
             return new Finding("restored", key, null, reason == null ? "in use" : reason);
         } catch (TooLateException late) {

@@ -6,7 +6,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import leasehold.LeaseException;
-import leasehold.internal.files.Catalog.Place;
+import leasehold.internal.files.Catalog.TableColumn;
 import leasehold.internal.link.Link;
 import leasehold.internal.text.Say;
 
@@ -23,19 +23,19 @@ public record Scope(List<Pattern> ignore, boolean isStrict) {
         return Pattern.compile(Pattern.quote(pattern).replace("*", "\\E.*\\Q"), Pattern.DOTALL);
     }
 
-    boolean ignores(Place place) {
+    boolean ignores(TableColumn place) {
         return ignore.stream().anyMatch(pattern -> pattern.matcher(place.label()).matches());
     }
 
     /** The application's own come first. One that still has an obstacle is not to be read. */
-    public List<Place> select(String name, List<Place> found) {
-        List<Place> own = found.stream().filter(Place::isOwn).toList();
-        List<Place> places =
+    public List<TableColumn> select(String name, List<TableColumn> found) {
+        List<TableColumn> own = found.stream().filter(TableColumn::isOwn).toList();
+        List<TableColumn> places =
                 Stream.concat(own.stream(), found.stream().filter(one -> !one.isOwn() && !ignores(one))).toList();
         if (places.isEmpty()) {
             throw new LeaseException(Say.COLUMN_MISSING.of(name));
         }
-        for (Place place : places.stream().filter(one -> one.obstacle() != null).toList()) {
+        for (TableColumn place : places.stream().filter(one -> one.obstacle() != null).toList()) {
             if (place.isOwn()) {
                 throw new LeaseException(Say.COLUMN_UNCHECKED.of(place.label(), place.obstacle()));
             }

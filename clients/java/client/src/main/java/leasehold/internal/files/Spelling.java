@@ -14,7 +14,7 @@ enum Spelling {
     static final List<String> UNTIDY_PATTERNS = List.of(".%", "/%", "%.", "%/", "%./%", "%//%", "%\\%");
 
     static Spelling of(Store store) {
-        if (store instanceof Folder) {
+        if (store instanceof FolderStore) {
             return PATHS;
         }
         try {

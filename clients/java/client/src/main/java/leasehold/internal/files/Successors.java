@@ -11,7 +11,7 @@ import leasehold.internal.text.Say;
 /**
  * Keeps a replaced file while its row's new name opens nothing. The rules are in tests/clients/rules/successors.txt.
  */
-public record Successors(Site site, String key) {
+public record Successors(DeleterContext context, String key) {
     public static final Duration RECHECK = Duration.ofDays(7);
     /** It ends a circle. */
     private static final int RENAMES_MAX = 100;
@@ -26,19 +26,19 @@ public record Successors(Site site, String key) {
             if (isUsed(successor)) {
                 return Say.SUCCESSOR_MISSING.of(successor);
             }
-            successor = site.successors(successor).get(successor);
+            successor = context.successors(successor).get(successor);
         }
         return null;
     }
 
     private boolean isUsed(String successor) throws Exception {
-        return !site.check().findUsed(List.of(successor)).isEmpty();
+        return !context.check().findUsed(List.of(successor)).isEmpty();
     }
 
     private boolean isStored(String successor) throws Exception {
         try {
-            return Links.canOpen(site.store(), successor)
-                    || site.hasQuarantine() && !site.quarantine().copiesOf(successor).isEmpty();
+            return Links.canOpen(context.store(), successor)
+                    || context.hasQuarantine() && !context.quarantine().copiesOf(successor).isEmpty();
         } catch (InterruptedException interrupt) {
             throw interrupt;
         } catch (Exception refusal) {
@@ -49,10 +49,10 @@ public record Successors(Site site, String key) {
     /** Tells a name that the store refuses from a worker that may only delete, which cannot have a quarantine. */
     private boolean givesAnswers() throws Exception {
         try {
-            Links.canOpen(site.store(), key);
+            Links.canOpen(context.store(), key);
             return true;
         } catch (Exception error) {
-            if (site.hasQuarantine() || error instanceof InterruptedException) {
+            if (context.hasQuarantine() || error instanceof InterruptedException) {
                 throw error;
             }
             return false;
@@ -64,7 +64,7 @@ public record Successors(Site site, String key) {
         if (!folded(key).equals(folded(successor))) {
             return false;
         }
-        return site.store() instanceof Folder folder ? folder.isOneFile(key, successor) : site.store().exists(key);
+        return context.store() instanceof FolderStore folder ? folder.isOneFile(key, successor) : context.store().exists(key);
     }
 
     private static List<String> folded(String name) {

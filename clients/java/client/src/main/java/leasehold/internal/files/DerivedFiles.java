@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
  * tests/clients/rules/derived.txt. A file's mark is its name without the extension. The names in use are in a temporary
  * file, and a bit for each mark tells which marks are worth looking for there.
  */
-public final class Originals implements Closeable {
+public final class DerivedFiles implements Closeable {
     private static final Pattern SEPARATOR = Pattern.compile("[-._@ ]");
     private static final Pattern DIGIT = Pattern.compile("[0-9]");
     private static final Pattern SECOND_UPLOAD =
@@ -31,7 +31,7 @@ public final class Originals implements Closeable {
     private final Spool used = new Spool();
     private final BitSet bits = new BitSet(BITS);
 
-    public Originals() throws IOException {}
+    public DerivedFiles() throws IOException {}
 
     public void add(String name) {
         int slash = name.lastIndexOf('/');

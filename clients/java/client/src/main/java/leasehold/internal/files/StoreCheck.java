@@ -8,7 +8,7 @@ import leasehold.internal.link.Link;
 import leasehold.internal.text.Say;
 
 /** Tests a worker's store before a deletion relies on it. The rules are in tests/clients/rules/stores.txt. */
-public final class Proof {
+public final class StoreCheck {
     private static final int KEYS_MAX = 20;
     private static final int SAMPLE_MAX = 100;
     private static final int ERRORS_MAX = 3;
@@ -37,7 +37,7 @@ public final class Proof {
     private Object provedVolume;
     private long silentUntil;
 
-    public Proof(Store store, Quarantine quarantine, boolean isOn) {
+    public StoreCheck(Store store, Quarantine quarantine, boolean isOn) {
         this.store = store;
         this.quarantine = quarantine;
         this.isOn = isOn;
@@ -45,7 +45,7 @@ public final class Proof {
 
     /** What is wrong with the store, or null. One file is proof: of the keys that are due, or of those in use. */
     public synchronized String fault(List<String> keys, Evidence evidence) throws Exception {
-        Object volume = store instanceof Folder folder ? folder.volume() : store;
+        Object volume = store instanceof FolderStore folder ? folder.volume() : store;
         if (volume.equals(provedVolume) || Link.now() < silentUntil) {
             return null;
         }
@@ -67,7 +67,7 @@ public final class Proof {
             return Say.WRONG_STORE.of(used.size(), used.get(0));
         }
         if (found == null) { // an earlier attempt may have deleted the last file
-            return !keys.isEmpty() && store instanceof Folder folder && folder.isBlank() && !evidence.haveBegun(keys)
+            return !keys.isEmpty() && store instanceof FolderStore folder && folder.isBlank() && !evidence.haveBegun(keys)
                     ? Say.STORE_BLANK.of(keys.get(0)) : null;
         }
         String fault = isOn ? probe(found) : null;

@@ -10,7 +10,7 @@ import leasehold.internal.link.Link;
  * Lets a busy worker restore the files that are wanted back, which would otherwise wait for all the deletions that were
  * due before them. An idle worker gets their items at once.
  */
-public final class Lookout {
+public final class EarlyRestore {
     private static final long LOOK_MS = 2000;
     private static final long REST_MAX_MS = 5000;
     private static final long IDLE_MS = 10_000;
@@ -30,20 +30,20 @@ public final class Lookout {
     }
 
     /** Returns how many are back. The looks take a fifth of one thread's time, unless the database is very slow. */
-    public long restore(Site site, List<String> ownKeys) throws InterruptedException {
+    public long restore(DeleterContext context, List<String> ownKeys) throws InterruptedException {
         long began = Link.now();
         List<String> wanted = new ArrayList<>();
         try {
-            site.database().inTransaction(one -> wanted.addAll(site.outbox().table().wantedBack(one, site.kind())));
+            context.database().inTransaction(one -> wanted.addAll(context.outbox().table().wantedBack(one, context.kind())));
             wanted.removeAll(Set.copyOf(ownKeys));
-            List<Finding> findings = new Restore(site).ifUsed(wanted);
-            findings.forEach(one -> Link.LOG.info("{}/{} ahead of its turn: {}: {}", site.kind(), one.subject(),
+            List<Finding> findings = new Restore(context).ifUsed(wanted);
+            findings.forEach(one -> Link.LOG.info("{}/{} ahead of its turn: {}: {}", context.kind(), one.subject(),
                     one.type(), one.detail()));
             return findings.stream().filter(one -> one.type().equals("restored")).count();
         } catch (InterruptedException interrupt) {
             throw interrupt;
         } catch (Exception error) {
-            Link.LOG.warn("{}: files that are wanted back wait for their turn: {}", site.kind(), error.toString());
+            Link.LOG.warn("{}: files that are wanted back wait for their turn: {}", context.kind(), error.toString());
             return 0;
         } finally {
             synchronized (this) {

@@ -17,7 +17,7 @@ ROWS_MAX, COLUMN_S, TOTAL_S = 100_000, 20, 600
 _SHORTEST = 4  # a shorter name, like a number, occurs anywhere by chance
 
 
-class Search:
+class ColumnSearch:
     def __init__(
         self, used: set[str], unused: set[str], begin: Callable[[], AbstractContextManager[sql.Connection]]
     ) -> None:
@@ -39,7 +39,7 @@ class Search:
             else:
                 yield from self._search(place)
 
-    def _search(self, place: catalog.Place) -> Iterator[Finding]:
+    def _search(self, place: catalog.TableColumn) -> Iterator[Finding]:
         """Each column has its own transaction, so that no migration waits for the whole search."""
         names: set[str] = set()
         rows, contains, obstacle, end = 0, False, place.obstacle, time.monotonic() + COLUMN_S

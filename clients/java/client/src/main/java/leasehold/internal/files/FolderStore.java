@@ -22,7 +22,7 @@ import leasehold.internal.link.Link;
 import leasehold.internal.text.Say;
 
 /** See {@link Store#of}. */
-public record Folder(Path root) implements Store {
+public record FolderStore(Path root) implements Store {
     @Override
     public void delete(String key) throws IOException {
         Files.deleteIfExists(pathOf(key));

@@ -15,8 +15,8 @@ import leasehold.Store;
 import leasehold.internal.text.Say;
 
 /** A Deleter's parts, for its report, its restore and its erasure. */
-public record Site(String kind, Outbox outbox, Store store, Quarantine quarantine, Database database, Check check,
-        Declared declared, boolean hasQuarantine) implements Proof.Evidence {
+public record DeleterContext(String kind, Outbox outbox, Store store, Quarantine quarantine, Database database, Check check,
+        Declared declared, boolean hasQuarantine) implements StoreCheck.Evidence {
     /** The most keys that are in memory for the search, or for a restore's pass over the columns. */
     static final int PAGE = 100_000;
 
@@ -59,7 +59,7 @@ public record Site(String kind, Outbox outbox, Store store, Quarantine quarantin
     void list(String folder, Consumer<Store.Listed> each, BiConsumer<String, Exception> skip)
             throws InterruptedException {
         try {
-            if (store instanceof Folder own) {
+            if (store instanceof FolderStore own) {
                 own.list(folder, each, skip);
             } else {
                 store.list(folder, each);

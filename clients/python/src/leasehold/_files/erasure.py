@@ -8,8 +8,8 @@ from .._db import outbox
 from .._link.kafka import log
 from .._wire import NAME_BYTES
 from .finding import Finding
-from .former import adopt
-from .site import Site
+from .legacy_quarantine import adopt
+from .context import DeleterContext
 from .store import SOFT_DELETED
 
 _REASON_MAX = 2000  # MySQL's column cannot hold a list of a thousand versions
@@ -19,9 +19,9 @@ class Erasure:
     """The outbox's row stays, so that the worker still calls `forget`. The worker then replaces the key's fate, so the
     record also stands under ~erased/KEY."""
 
-    def __init__(self, site: Site, kind: str, name: str) -> None:
-        self._site, self._kind, self._name = site, kind, name
-        self._keys = [site.store.canonical_key(name)]
+    def __init__(self, context: DeleterContext, kind: str, name: str) -> None:
+        self._context, self._kind, self._name = context, kind, name
+        self._keys = [context.store.canonical_key(name)]
         """The file's own, and then those to which it is a link."""
         self._remaining: list[str] = []
         self._expiring: list[str] = []
@@ -30,7 +30,7 @@ class Erasure:
 
     def run(self, actor: str, reason: str, after: Callable[[str], object]) -> Finding:
         """The record comes first, because a crash must not lose who asked."""
-        adopt(self._site, self._kind, self._keys[0])
+        adopt(self._context, self._kind, self._keys[0])
         self._follow_links()
         if not (self._is_anywhere() or self._versions() or self._was_asked_for()):
             return self._finding("failed", say.NOTHING_TO_ERASE())
@@ -45,7 +45,7 @@ class Erasure:
         try:
             for key in self._keys:
                 after(key)
-            used = self._site.find_used(self._keys)
+            used = self._context.find_used(self._keys)
         except Exception as error:
             return self._finding("failed", detail if self._remaining else say.ERASE_UNFINISHED(repr(error)))
         if self._remaining:
@@ -58,19 +58,19 @@ class Erasure:
 
     def _follow_links(self) -> None:
         for key in self._keys:  # which grow meanwhile
-            places = key, *self._site.quarantine.copies_of(key)
-            for target in filter(None, map(self._site.store._target_of, places)):
+            places = key, *self._context.quarantine.copies_of(key)
+            for target in filter(None, map(self._context.store._target_of, places)):
                 if os.path.isabs(target):
                     self._remaining.append(target)
                 elif target not in self._keys and not target.endswith("/"):
                     self._keys.append(target)
 
     def _delete(self) -> None:
-        store = self._site.store
+        store = self._context.store
         for _ in range(2):  # a worker may be moving it in either direction
             for key in reversed(self._keys):  # after a failure, a link still leads to what is left
                 store.delete(key)
-            self._site.quarantine.delete(self._copies())
+            self._context.quarantine.delete(self._copies())
         if self._is_anywhere():
             raise OSError("the store still has it")
         versions = self._versions()
@@ -84,27 +84,27 @@ class Erasure:
 
     def _copies(self) -> list[str]:
         names = self._name, *self._keys[1:]
-        return [copy for name in reversed(names) for copy in self._site.quarantine.copies_of(name)]
+        return [copy for name in reversed(names) for copy in self._context.quarantine.copies_of(name)]
 
     def _is_anywhere(self) -> bool:
-        return any(map(self._site.store.exists, self._keys)) or bool(self._copies())
+        return any(map(self._context.store.exists, self._keys)) or bool(self._copies())
 
     def _versions(self) -> list[tuple[str, str]]:
         """A store without versions may refuse the question, so that is only mentioned."""
         try:
-            return [version for key in self._keys for version in self._site.quarantine.versions_of(key)]
+            return [version for key in self._keys for version in self._context.quarantine.versions_of(key)]
         except Exception as error:
             self._unlisted = error
             return []
 
     def _was_asked_for(self) -> bool:
         """A repetition calls the hook again."""
-        with self._site.begin() as connection:
+        with self._context.begin() as connection:
             return outbox.current().has_fate(connection, self._kind, _record_key(self._keys[0]))
 
     def _record(self, fate: str, text: str) -> None:
         keys = [*self._keys, *map(_record_key, self._keys)]
-        with self._site.begin() as connection:
+        with self._context.begin() as connection:
             outbox.current().remember(connection, self._kind, keys, fate, text[:_REASON_MAX])
 
     def _finding(self, outcome: str, detail: str) -> Finding:

@@ -15,7 +15,7 @@ PAGE = 100_000
 """The most keys that are in memory for a search, or for a restore's pass over the columns."""
 
 
-class Site(NamedTuple):
+class DeleterContext(NamedTuple):
     store: Store
     quarantine: Quarantine
     begin: Callable[[], AbstractContextManager[sql.Connection]]

@@ -10,15 +10,15 @@ import java.util.regex.Pattern;
 import leasehold.internal.text.Say;
 
 /** The key function for columns that hold URLs. The rules are in tests/clients/rules/urls.txt. */
-public final class Urls implements UnaryOperator<String> {
+public final class UrlKey implements UnaryOperator<String> {
     private record Parts(String host, String path) {}
 
     private static final Pattern URL = Pattern.compile("(?:(?:[a-zA-Z][a-zA-Z0-9+.-]*:)?//([^/?#]*))?([^?#]*)");
 
     private final List<Parts> bases;
 
-    public Urls(List<String> all) {
-        bases = all.stream().map(Urls::partsOf).map(one -> new Parts(one.host, one.path.replaceAll("/+$", "") + "/"))
+    public UrlKey(List<String> all) {
+        bases = all.stream().map(UrlKey::partsOf).map(one -> new Parts(one.host, one.path.replaceAll("/+$", "") + "/"))
                 .sorted(Comparator.comparing(one -> -one.path.length())).toList();
         if (!bases.stream().allMatch(one -> one.path.startsWith("/"))) {
             throw new IllegalArgumentException(Say.URL_BASE_INVALID.of(String.join(", ", all)));

@@ -15,7 +15,7 @@ from .quarantine import Quarantine
 _KEYS_MAX, _SAMPLE_MAX, _ERRORS_MAX, _AGAIN_S = 20, 100, 3, 300
 
 
-class StoreUnproved(LeaseError):
+class StoreCheckFailed(LeaseError):
     """The store is the wrong one, or cannot keep a quarantine."""
 
 
@@ -23,7 +23,7 @@ class _CannotTell(Exception):
     """The store is down, or the worker may only delete."""
 
 
-class Proof:
+class StoreCheck:
     def __init__(self, quarantine: Quarantine, is_on: bool) -> None:
         self._store, self._quarantine, self._is_on = quarantine.store, quarantine, is_on
         self._lock = threading.Lock()
@@ -47,10 +47,10 @@ class Proof:
                 self._silent_until[prefix] = time.monotonic() + _AGAIN_S
                 return
             if not found and used:
-                raise StoreUnproved(say.WRONG_STORE(len(used), used[0]))
+                raise StoreCheckFailed(say.WRONG_STORE(len(used), used[0]))
             # An earlier attempt may have deleted the last file.
             if not found and keys and self._store._is_blank(prefix) and not have_begun():
-                raise StoreUnproved(say.STORE_BLANK(keys[0]))
+                raise StoreCheckFailed(say.STORE_BLANK(keys[0]))
             if found:
                 if self._is_on:
                     self._probe(prefix, found)
@@ -94,7 +94,7 @@ class Proof:
         except Exception as error:
             with contextlib.suppress(Exception):
                 self._quarantine.delete(self._quarantine.copies_of(key))
-            raise StoreUnproved(say.STORE_UNFIT(step, repr(error))) from error
+            raise StoreCheckFailed(say.STORE_UNFIT(step, repr(error))) from error
         finally:
             with contextlib.suppress(Exception):
                 self._store.delete(key)

@@ -11,13 +11,13 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import leasehold.Finding;
-import leasehold.internal.files.Catalog.Place;
+import leasehold.internal.files.Catalog.TableColumn;
 import leasehold.internal.jdbc.Rows;
 import leasehold.internal.link.Link;
 import leasehold.internal.text.Say;
 
 /** Searches the columns that nobody has declared for the names of files. */
-final class Search {
+final class ColumnSearch {
     private static final int ROWS_MAX = 100_000;
     private static final int COLUMN_S = 20;
     private static final int TOTAL_S = 600;
@@ -27,27 +27,27 @@ final class Search {
     final Set<String> found = new HashSet<>();
     /** The columns that name an unused file, and whether each was read in full. */
     final Map<String, Boolean> namingUnused = new TreeMap<>();
-    private final Site site;
+    private final DeleterContext context;
     private final Set<String> unused;
     private final Mentions mentions;
 
-    Search(Site site, Set<String> used, Set<String> unused) {
-        this.site = site;
+    ColumnSearch(DeleterContext context, Set<String> used, Set<String> unused) {
+        this.context = context;
         this.unused = unused;
         mentions = new Mentions(Stream.concat(used.stream(), unused.stream())
                 .filter(name -> name.length() >= SHORTEST && !name.matches("\\d+")).toList());
     }
 
     void run(Consumer<Finding> out, Consumer<String> progress) throws Exception {
-        List<Place> places = new ArrayList<>();
+        List<TableColumn> places = new ArrayList<>();
         Set<String> declared = new HashSet<>();
-        site.database().inTransaction(connection -> {
+        context.database().inTransaction(connection -> {
             places.addAll(Catalog.textPlaces(connection));
-            for (Column column : site.declared().columns()) {
+            for (Column column : context.declared().columns()) {
                 column.places(connection).forEach(place -> declared.add(place.label()));
             }
         });
-        places.removeIf(place -> declared.contains(place.label()) || site.declared().scope().ignores(place));
+        places.removeIf(place -> declared.contains(place.label()) || context.declared().scope().ignores(place));
         long end = Link.now() + TOTAL_S * 1000L;
         for (int i = 0; i < places.size(); i++) {
             progress.accept("searching column " + (i + 1) + " of " + places.size());
@@ -62,14 +62,14 @@ final class Search {
 
     /** Each column has its own transaction, so that no migration waits for the whole search. */
     private final class Pass {
-        private final Place place;
+        private final TableColumn place;
         private final Set<String> names = new HashSet<>();
         private final long end = Link.now() + COLUMN_S * 1000L;
         private int rows;
         private boolean contains;
         private String obstacle;
 
-        Pass(Place place) {
+        Pass(TableColumn place) {
             this.place = place;
             obstacle = place.obstacle();
         }
@@ -77,7 +77,7 @@ final class Search {
         void run(Consumer<Finding> out) throws Exception {
             String sql = "SELECT " + place.text() + " FROM " + place.table() + " LIMIT " + (ROWS_MAX + 1);
             try {
-                site.database().inTransaction(connection -> Rows.each(connection, sql, this::read));
+                context.database().inTransaction(connection -> Rows.each(connection, sql, this::read));
             } catch (SQLException error) {
                 obstacle = obstacle != null ? obstacle : error.getMessage();
             }

@@ -5,7 +5,7 @@ import java.util.concurrent.Callable;
 import leasehold.internal.link.Link;
 
 /** Shares the aliases among a worker's bundles. A purge never relies on the survey that allowed the move. */
-public final class Survey {
+public final class AliasCache {
     /** Surveys take at most 3 % of a busy worker's time. One of 3 s is repeated after 15 minutes, one of 30 s daily. */
     private static final long REST_FACTOR_MIN = 30;
     private static final long REST_FACTOR_PER_S = 100;
@@ -16,7 +16,7 @@ public final class Survey {
     private long dueAt;
 
     /** The quarantine may be null. */
-    public Survey(Duration quarantine) {
+    public AliasCache(Duration quarantine) {
         restMaxMs = quarantine == null ? REST_MAX_MS : Math.min(REST_MAX_MS, quarantine.toMillis());
     }
 

@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Objects;
 
 /** Tells a store's outage from files that fail by themselves. The rules are in tests/clients/rules/outages.txt. */
-public final class Outage {
+public final class OutageDetector {
     /** So many in a row suggest an outage. */
     public static final int FAILURES = 8;
     private static final long LONGEST_MS = 3_600_000;

@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.Set;
 
 /** As {@link Mentions}, for any number of names in fixed memory. It finds their stems, and a few others by chance. */
-public final class Sieve {
+public final class NameFilter {
     /** With 16 MB and 10^7 names, one word in seven passes by chance. */
     private static final int BITS = 1 << 27;
     private static final int WORDS = 1 << 12;
