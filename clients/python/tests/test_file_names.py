@@ -1,16 +1,17 @@
 """The Deleter compares files and not strings, and keeps a file in doubt. The store is a real folder."""
 
+import contextlib
 import functools
 import itertools
 import os
 import sqlite3
-import tempfile
 
 import pytest
 
 import leasehold
 import leasehold.testing
-from leasehold._files.aliases import Aliases, AliasCache
+from leasehold._files.alias_cache import AliasCache
+from leasehold._files.aliases import Aliases
 from leasehold._files.derived import DerivedFiles
 from rule_tables import rows
 
@@ -82,15 +83,16 @@ def test_derived(site, used, name, answer):
 
 
 def test_originals__are_found_among_more_than_stay_in_memory():
-    with tempfile.TemporaryFile("w+") as file:
-        originals = DerivedFiles(file)
+    with contextlib.ExitStack() as open_files:
+        derived = DerivedFiles(open_files)
         for number in range(2500):
-            originals.add(f"{number}.png")
-        assert originals.find(["7.s.png", "2499.s.png", "2500.s.png"]) == {"7.s.png": "7.png", "2499.s.png": "2499.png"}
+            derived.add_original(f"{number}.png")
+        found = derived.originals_of(["7.s.png", "2499.s.png", "2500.s.png"])
+        assert found == {"7.s.png": "7.png", "2499.s.png": "2499.png"}
 
 
 def test_report__compares_more_files_than_stay_in_memory(site, monkeypatch):
-    monkeypatch.setattr("leasehold._files.report._PARTS", 1)
+    monkeypatch.setattr("leasehold._files.inventory._PARTITIONS", 1)
     names = [f"many/{number}" for number in range(120)]
     for name in names:
         site.store.put_probe(name)
@@ -117,7 +119,7 @@ def test_erasure__names_a_target_outside_the_store(site):
 
 
 def test_survey__serves_many_bundles_but_not_a_move_and_its_purge(site, monkeypatch):
-    monkeypatch.setattr("leasehold._files.aliases.time", type("Clock", (), {"monotonic": itertools.count().__next__}))
+    monkeypatch.setattr("leasehold._files.alias_cache.time", type("Clock", (), {"monotonic": itertools.count().__next__}))
     take = functools.partial(Aliases, site.store)
     month, instant = AliasCache(30 * 86400), AliasCache(0)
     assert month.recent(take) is month.recent(take) and instant.recent(take) is not instant.recent(take)

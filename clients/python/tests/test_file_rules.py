@@ -3,6 +3,7 @@
 import functools
 import re
 import sqlite3
+from types import SimpleNamespace
 
 import pytest
 
@@ -105,9 +106,10 @@ def test_store(tmp_path, row):
     if has not in ("gone", "none"):
         (folder / has.replace("copy", ".quarantine/due")).touch()
     before = [path for path in folder.rglob("*") if path.is_file()]
-    proof = files.store_check.StoreCheck(files.quarantine.Quarantine(Flawed(folder, flaw)), quarantine == "on")
+    check = files.store_check.StoreCheck(files.quarantine.Quarantine(Flawed(folder, flaw)), quarantine == "on")
+    evidence = SimpleNamespace(sample=lambda _: named.strip("-").split(), have_begun=lambda _: attempt == "begun")
     try:
-        proof.require("", ["due"], named.strip("-").split, lambda: attempt == "begun")
+        check.require("", ["due"], evidence)
     except leasehold.LeaseError as fault:
         code = leasehold._message.split(str(fault))[1]
     assert code == expected and [path for path in folder.rglob("*") if path.is_file()] == before

@@ -232,7 +232,7 @@ class Files(unittest.TestCase):
         self.drop("face.png")
         link = default_storage.client._connection
         with mock.patch.object(link, "api_request", wraps=link.api_request) as requests:
-            with mock.patch("leasehold.django._backends._Google._acl_of", return_value=acl):
+            with mock.patch("leasehold.django._remote_stores.GoogleStore._acl_of", return_value=acl):
                 self.work()
             (copy,) = default_storage.bucket.list_blobs()
             (sent,) = (call.kwargs["data"] for call in requests.call_args_list if "/rewriteTo/" in call.kwargs["path"])

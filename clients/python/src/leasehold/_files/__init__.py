@@ -1,1 +1,1 @@
-"""What a Deleter knows of files: their store, the columns that name them, the quarantine and the report."""
+"""The engine of a Deleter. Begin with batch_deletion.py for the worker, and with report.py for the report."""

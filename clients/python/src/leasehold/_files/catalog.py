@@ -69,47 +69,56 @@ MYSQL_TEXTS = """
 
 
 class TableColumn(NamedTuple):
-    """A column in one schema."""
+    """A column in one schema. With tenants, one declared `Column` stands for several of these."""
 
     label: str
+    """The name for messages, as schema.table.column."""
     table: str
+    """The table's name in SQL."""
     value: str
-    """This and `table` are SQL."""
-    obstacle: str | None
-    """Why some of its rows cannot be seen, with the remedy."""
-    is_own: bool
-    """False if it only has the name of a table, in a schema that the application's own statement would not read."""
-    sort: str | None = None
-    """A `compound` value, such as an array, JSON or a large object, is never a key itself. `bytes` may be no text,
-    and a `scalar` is none."""
-    with_object: str | None = None
-    """SQL that adds to a number the text of its large object, which is how Hibernate stores a @Lob."""
+    """The SQL expression that reads the column."""
+    obstacle: str | None = None
+    """Why this login cannot see all rows, with the remedy."""
+    is_own: bool = True
+    """Whether the application's own statements read this table, and not one of the same name in another schema."""
+    category: str | None = None
+    """`compound` for an array, JSON or a large object, `bytes` for binary data, `scalar` for a number or a time, and
+    None for a string."""
+    with_large_object: str | None = None
+    """An SQL expression that adds the text of the large object whose id is the value. Hibernate stores a @Lob so."""
 
     @property
     def text(self) -> str:
-        return self.with_object or self.value
+        """The SQL expression for all text in which a name can occur."""
+        return self.with_large_object or self.value
 
 
-def places_of(connection: sql.Connection, schema: str | None, table: str, column: str) -> list[TableColumn]:
-    """Without a schema, those of all tenants. On MySQL, a database with an outbox of its own is taken for a copy."""
+def find_columns(connection: sql.Connection, schema: str | None, table: str, column: str) -> list[TableColumn]:
+    """Without a schema, it finds the column of every tenant. It leaves out a MySQL database with an outbox of its own,
+    which is probably a copy."""
     dialect = sql.dialect(sql.driver_of(connection))
     if dialect == sql.POSTGRESQL:
-        places = _ask(connection, POSTGRESQL, schema, table, column)
+        found = _ask(connection, POSTGRESQL, [schema, table, column])
     elif dialect == sql.MYSQL:
-        places = _ask(connection, MYSQL_SELECT + MYSQL_NAMED, schema, schema, table, table, column)
-    else:
-        places = [TableColumn(f"{table}.{column}", f"`{table}`", f"`{column}`", None, True)]  # SQLite, under the test kit
-    return [place._replace(is_own=True) for place in places] if schema else places
+        found = _ask(connection, MYSQL_SELECT + MYSQL_NAMED, [schema, schema, table, table, column])
+    else:  # The test kit also runs on SQLite.
+        found = [TableColumn(f"{table}.{column}", f"`{table}`", f"`{column}`")]
+    if schema:
+        return [table_column._replace(is_own=True) for table_column in found]
+    return found
 
 
-def text_places(connection: sql.Connection) -> list[TableColumn]:
+def text_columns(connection: sql.Connection) -> list[TableColumn]:
+    """Finds every column that could name a file."""
     dialect = sql.dialect(sql.driver_of(connection))
     if dialect == sql.POSTGRESQL:
-        return _ask(connection, POSTGRESQL, None, None, None)
-    return _ask(connection, MYSQL_SELECT + MYSQL_TEXTS) if dialect else []
+        return _ask(connection, POSTGRESQL, [None, None, None])
+    if dialect == sql.MYSQL:
+        return _ask(connection, MYSQL_SELECT + MYSQL_TEXTS, [])
+    return []
 
 
-def _ask(connection: sql.Connection, query: str, *parameters: str | None) -> list[TableColumn]:
+def _ask(connection: sql.Connection, query: str, parameters: list[str | None]) -> list[TableColumn]:
     query = query.replace(" ?", " %s").replace("(?", "(%s")
-    places = (TableColumn._make(map(sql.text_of, row)) for row in sql.rows(connection, query, parameters))
-    return [place._replace(is_own=bool(place.is_own)) for place in places]
+    columns = (TableColumn._make(map(sql.text_of, row)) for row in sql.rows(connection, query, tuple(parameters)))
+    return [column._replace(is_own=bool(column.is_own)) for column in columns]

@@ -29,21 +29,21 @@ class ColumnSearch:
 
     def run(self, columns: Columns, progress: Callable[[str], object]) -> Iterator[Finding]:
         with self._begin() as connection:
-            declared, places = columns._labels(connection), catalog.text_places(connection)
-        places = [place for place in places if place.label not in declared and not columns._scope.ignores(place)]
+            declared, undeclared = columns._labels(connection), catalog.text_columns(connection)
+        undeclared = [column for column in undeclared if column.label not in declared and not columns._scope.ignores(column)]
         end = time.monotonic() + TOTAL_S
-        for number, place in enumerate(places, 1):
-            progress(f"searching column {number} of {len(places)}")
+        for number, column in enumerate(undeclared, 1):
+            progress(f"searching column {number} of {len(undeclared)}")
             if time.monotonic() > end:
-                yield Finding("unsearched", place.label, None, f"the search has used its {TOTAL_S} s")
+                yield Finding("unsearched", column.label, None, f"the search has used its {TOTAL_S} s")
             else:
-                yield from self._search(place)
+                yield from self._search(column)
 
-    def _search(self, place: catalog.TableColumn) -> Iterator[Finding]:
+    def _search(self, column: catalog.TableColumn) -> Iterator[Finding]:
         """Each column has its own transaction, so that no migration waits for the whole search."""
         names: set[str] = set()
-        rows, contains, obstacle, end = 0, False, place.obstacle, time.monotonic() + COLUMN_S
-        query = f"SELECT {place.text} FROM {place.table} LIMIT {ROWS_MAX + 1}"
+        rows, contains, obstacle, end = 0, False, column.obstacle, time.monotonic() + COLUMN_S
+        query = f"SELECT {column.text} FROM {column.table} LIMIT {ROWS_MAX + 1}"
         try:
             with self._begin() as connection, contextlib.closing(stream(connection, query)) as values:
                 for (value,) in values:
@@ -58,9 +58,9 @@ class ColumnSearch:
             obstacle = obstacle or str(error).strip()
         self.found |= names
         if not names.isdisjoint(self._unused):
-            self.naming_unused[place.label] = not obstacle
+            self.naming_unused[column.label] = not obstacle
         if names:
             verb = "contains" if contains else "holds"
-            yield Finding("column", place.label, None, say.COLUMN_FOUND(verb, len(names), min(names)))
+            yield Finding("column", column.label, None, say.COLUMN_FOUND(verb, len(names), min(names)))
         if obstacle:
-            yield Finding("unsearched", place.label, None, obstacle)
+            yield Finding("unsearched", column.label, None, obstacle)

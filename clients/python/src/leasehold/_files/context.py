@@ -1,31 +1,64 @@
-"""A Deleter's parts, for its report, its restore and its erasure."""
+"""The store and the database of one kind, as the report, the restore and the erasure use them."""
 
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager
-from typing import NamedTuple
+from dataclasses import dataclass
+from functools import partial
+from typing import Any
 
 from .. import _say as say
-from .._db import sql
+from .._db import outbox, sql
 from .._errors import LeaseError
+from .aliases import Aliases
 from .columns import Columns
 from .quarantine import Quarantine, original_of
-from .store import Skip, Store
+from .spool import pages
+from .store import OnUnreadable, Spelling, Store
+from .usage import KEYS_PER_QUESTION
 
-PAGE = 100_000
-"""The most keys that are in memory for a search, or for a restore's pass over the columns."""
+KEYS_IN_MEMORY = 100_000
+"""The most keys that one pass over the columns looks for."""
 
 
-class DeleterContext(NamedTuple):
-    store: Store
+@dataclass
+class DeleterContext:
+    kind: str
     quarantine: Quarantine
-    begin: Callable[[], AbstractContextManager[sql.Connection]]
-    find_used: Callable[[list[str]], dict[str, str | None]]
-    """Each key that the worker would keep, with the reason."""
-    columns: Columns | None
     has_quarantine: bool
+    in_use: Callable[[Any, list[str]], Any]
+    begin: Callable[[], AbstractContextManager[sql.Connection]]
+    """Begins a transaction in the application's database."""
+    aliases: Aliases | None
+
+    @property
+    def store(self) -> Store:
+        return self.quarantine.store
+
+    @property
+    def columns(self) -> Columns | None:
+        """The checked columns, or None if the application checks with a function of its own."""
+        return self.in_use if isinstance(self.in_use, Columns) else None
+
+    def survey(self) -> Aliases:
+        """Reads all links of the store, and all unusual names in the columns."""
+        aliases = Aliases(self.store)
+        if self.columns and self.store._spelling() is not Spelling.EXACT:
+            with self.begin() as connection:
+                aliases.learn(self.columns._spellings(connection, self.store))
+        return aliases
+
+    def find_used(self, keys: list[str]) -> dict[str, str | None]:
+        """Returns each key that the worker would keep, with the reason."""
+        used: dict[str, str | None] = {}
+        page_size = len(keys) if self.columns else KEYS_PER_QUESTION
+        for page in pages(keys, page_size):
+            self.aliases = self.aliases or self.survey()
+            with self.begin() as connection:
+                used |= self.aliases.find_used(page, partial(self.in_use, connection))
+        return used
 
     def sample(self, prefix: str) -> list[str]:
-        """Keys that the store should have. A placeholder may be served from elsewhere."""
+        """Returns some keys that the store should have. It leaves out placeholders, which may be served elsewhere."""
         if not self.columns:
             return []
         with self.begin() as connection:
@@ -33,10 +66,15 @@ class DeleterContext(NamedTuple):
         placeholders = self.columns._named_in_code(keys)
         return [key for key in keys if key not in placeholders]
 
-    def listing(self, folder: str, skip: Skip) -> Iterator[tuple[str, str | None, int, float]]:
-        """Each object's key, the key that it had if it is in the quarantine, its size and its time."""
+    def have_begun(self, keys: list[str]) -> bool:
+        with self.begin() as connection:
+            return outbox.have_begun(connection, self.kind, keys)
+
+    def listing(self, folder: str, on_unreadable: OnUnreadable) -> Iterator[tuple[str, str | None, int, float]]:
+        """Yields each object's key, its original key if it is in the quarantine, its size and its time of change."""
+        store = self.store
         try:
-            for key, size, changed in self.store._readable(folder, skip):
-                yield key, original_of(key, self.store._prefix_of(key)), size, changed.timestamp()
+            for key, size, changed in store._readable(folder, on_unreadable):
+                yield key, original_of(key, store._prefix_of(key)), size, changed.timestamp()
         except Exception as error:
             raise LeaseError(say.STORE_UNLISTED(repr(error))) from error

@@ -12,36 +12,46 @@ from .legacy_quarantine import adopt
 from .context import DeleterContext
 from .store import SOFT_DELETED
 
-_REASON_MAX = 2000  # MySQL's column cannot hold a list of a thousand versions
+_REASON_MAX = 2000  # MySQL's column cannot hold a list of a thousand versions.
 
 
 class Erasure:
     """The outbox's row stays, so that the worker still calls `forget`. The worker then replaces the key's fate, so the
-    record also stands under ~erased/KEY."""
+    erasure is also recorded under ~erased/KEY."""
 
-    def __init__(self, context: DeleterContext, kind: str, name: str) -> None:
-        self._context, self._kind, self._name = context, kind, name
+    def __init__(self, context: DeleterContext, name: str) -> None:
+        self._context = context
+        self._name = name
         self._keys = [context.store.canonical_key(name)]
-        """The file's own, and then those to which it is a link."""
+        """The file's own key, followed by its targets if the file is a link."""
         self._remaining: list[str] = []
-        self._expiring: list[str] = []
-        """Nobody can delete these sooner, so they are named without a failure."""
-        self._unlisted: Exception | None = None
+        """The copies and versions that could not be deleted."""
+        self._soft_deleted: list[str] = []
+        """The versions that only the end of their retention removes. They are named, but are no failure."""
+        self._listing_error: Exception | None = None
 
     def run(self, actor: str, reason: str, after: Callable[[str], object]) -> Finding:
-        """The record comes first, because a crash must not lose who asked."""
-        adopt(self._context, self._kind, self._keys[0])
+        """The record comes before the deletion, because a crash must not lose who asked."""
+        adopt(self._context, self._keys[0])
         self._follow_links()
-        if not (self._is_anywhere() or self._versions() or self._was_asked_for()):
+        if not (self._is_anywhere() or self._versions() or self._is_repetition()):
             return self._finding("failed", say.NOTHING_TO_ERASE())
-        self._record("deleted", detail := say.ERASED_BY(actor, reason))
+        detail = say.ERASED_BY(actor, reason)
+        self._record("deleted", detail)
         try:
-            self._delete()
+            self._delete_files()
+            self._delete_versions()
         except Exception as error:
-            self._record("kept", detail := say.ERASE_FAILED(actor, repr(error)))
+            detail = say.ERASE_FAILED(actor, repr(error))
+            self._record("kept", detail)
             return self._finding("failed", detail)
         if self._remaining:
-            self._record("deleted", detail := f"{detail}; {say.COPIES_REMAIN(', '.join(self._remaining))}")
+            detail += "; " + say.COPIES_REMAIN(", ".join(self._remaining))
+            self._record("deleted", detail)
+        return self._finish(detail, after)
+
+    def _finish(self, detail: str, after: Callable[[str], object]) -> Finding:
+        """Calls the application's hook, and tells the operator what is left to do."""
         try:
             for key in self._keys:
                 after(key)
@@ -57,7 +67,7 @@ class Erasure:
         return self._finding("erased", detail)
 
     def _follow_links(self) -> None:
-        for key in self._keys:  # which grow meanwhile
+        for key in self._keys:  # The list grows during the loop.
             places = key, *self._context.quarantine.copies_of(key)
             for target in filter(None, map(self._context.store._target_of, places)):
                 if os.path.isabs(target):
@@ -65,22 +75,27 @@ class Erasure:
                 elif target not in self._keys and not target.endswith("/"):
                     self._keys.append(target)
 
-    def _delete(self) -> None:
+    def _delete_files(self) -> None:
         store = self._context.store
-        for _ in range(2):  # a worker may be moving it in either direction
-            for key in reversed(self._keys):  # after a failure, a link still leads to what is left
+        for _ in range(2):  # A worker may be moving the file in either direction.
+            for key in reversed(self._keys):  # After a failure, a link must still lead to what is left.
                 store.delete(key)
             self._context.quarantine.delete(self._copies())
         if self._is_anywhere():
             raise OSError("the store still has it")
+
+    def _delete_versions(self) -> None:
         versions = self._versions()
+        if not versions:
+            return
         for key, version in versions:
             try:
-                store.delete_stored_version(key, version)
+                self._context.store.delete_stored_version(key, version)
             except Exception as error:
                 log.warning("version %s of %s was not deleted: %r", version, key, error)
-        for key, version in self._versions() if versions else ():
-            (self._expiring if version == SOFT_DELETED else self._remaining).append(f"{key} (version {version})")
+        for key, version in self._versions():
+            left = self._soft_deleted if version == SOFT_DELETED else self._remaining
+            left.append(f"{key} (version {version})")
 
     def _copies(self) -> list[str]:
         names = self._name, *self._keys[1:]
@@ -90,28 +105,28 @@ class Erasure:
         return any(map(self._context.store.exists, self._keys)) or bool(self._copies())
 
     def _versions(self) -> list[tuple[str, str]]:
-        """A store without versions may refuse the question, so that is only mentioned."""
+        """A store without versions may refuse the question, so an error here does not fail the erasure."""
         try:
             return [version for key in self._keys for version in self._context.quarantine.versions_of(key)]
         except Exception as error:
-            self._unlisted = error
+            self._listing_error = error
             return []
 
-    def _was_asked_for(self) -> bool:
-        """A repetition calls the hook again."""
+    def _is_repetition(self) -> bool:
+        """An operator can repeat the erasure of a file that is gone, to call the hook again."""
         with self._context.begin() as connection:
-            return outbox.current().has_fate(connection, self._kind, _record_key(self._keys[0]))
+            return outbox.current().has_fate(connection, self._context.kind, _record_key(self._keys[0]))
 
     def _record(self, fate: str, text: str) -> None:
         keys = [*self._keys, *map(_record_key, self._keys)]
         with self._context.begin() as connection:
-            outbox.current().remember(connection, self._kind, keys, fate, text[:_REASON_MAX])
+            outbox.current().remember(connection, self._context.kind, keys, fate, text[:_REASON_MAX])
 
     def _finding(self, outcome: str, detail: str) -> Finding:
-        if self._expiring:
-            detail += f"; {say.COPIES_REMAIN(', '.join(self._expiring))}"
-        if self._unlisted:
-            detail = say.VERSIONS_UNCHECKED(detail, self._unlisted)
+        if self._soft_deleted:
+            detail += f"; {say.COPIES_REMAIN(', '.join(self._soft_deleted))}"
+        if self._listing_error:
+            detail = say.VERSIONS_UNCHECKED(detail, self._listing_error)
         return Finding(outcome, self._name, None, detail)
 
 

@@ -3,7 +3,7 @@
 import re
 from typing import NamedTuple
 
-_HIDDEN = re.compile("[\\\\\x00-\x1f\x7f-\x9f\ud800-\udfff]")
+_UNPRINTABLE = re.compile("[\\\\\x00-\x1f\x7f-\x9f\ud800-\udfff]")
 
 
 class Finding(NamedTuple):
@@ -17,4 +17,4 @@ class Finding(NamedTuple):
 
     def __str__(self) -> str:
         texts = ("" if field is None else str(field) for field in self)
-        return "\t".join(_HIDDEN.sub(lambda found: f"\\u{ord(found[0]):04x}", text) for text in texts)
+        return "\t".join(_UNPRINTABLE.sub(lambda found: f"\\u{ord(found[0]):04x}", text) for text in texts)

@@ -10,7 +10,7 @@ from pathlib import Path
 from .. import _say as say
 from .._link.kafka import log
 from .quarantine import original_of
-from .store import HIDDEN, QUARANTINE, Listed, Skip, Spelling, Store, is_untidy
+from .store import HIDDEN, QUARANTINE, Listed, OnUnreadable, Spelling, Store, is_untidy
 
 
 class FolderStore(Store):
@@ -25,19 +25,22 @@ class FolderStore(Store):
 
     def exists(self, key: str) -> bool:
         with contextlib.suppress(FileNotFoundError, NotADirectoryError):
-            (path := self._path(key)).lstat()
+            path = self._path(key)
+            path.lstat()
             return not os.path.isdir(path)
-        self._root.stat()  # a volume that is missing has not lost the file
+        self._root.stat()  # A missing volume raises an error, because the file may still be on it.
         return False
 
     def move(self, source: str, target: str) -> None:
         (self._root / QUARANTINE).mkdir(0o700, exist_ok=True)
-        (path := self._path(target)).parent.mkdir(parents=True, exist_ok=True)
+        path = self._path(target)
+        path.parent.mkdir(parents=True, exist_ok=True)
         shutil.move(self._path(source), path)
         self._prune(source)
 
     def put_probe(self, key: str) -> None:
-        (path := self._path(key)).parent.mkdir(parents=True, exist_ok=True)
+        path = self._path(key)
+        path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text("A test of Leasehold's quarantine.")
 
     def objects(self, folder: str) -> Iterator[tuple[str, int, datetime]]:
@@ -45,14 +48,17 @@ class FolderStore(Store):
 
     def canonical_key(self, name: str) -> str:
         """Resolves dots, doubled slashes and links to folders. A link to a file is an object of its own."""
-        if "://" in name or "\0" in name or not (is_untidy(name) or self._is_behind_link(name)):
+        if "://" in name or "\0" in name:
+            return name
+        if not is_untidy(name) and not self._is_behind_link(name):
             return name
         if os.path.isabs(name) and (key := self._key_at(name)):
             return key
         relative = name.strip("/")
         if key := self._key_at(f"{self._root}/{relative}"):
             return key
-        parts = [part for part in relative.split("/") if part not in ("", ".")]  # its folder is on another volume
+        # The name leaves the root, as through a link to another volume.
+        parts = [part for part in relative.split("/") if part not in ("", ".")]
         return "/".join(parts) if parts and ".." not in parts else name
 
     def stored_versions(self, prefix: str) -> Iterable[tuple[str, str]]:
@@ -68,7 +74,7 @@ class FolderStore(Store):
         return False
 
     def _key_at(self, path: str) -> str | None:
-        """None if the path is not below the folder."""
+        """Returns None if the path is not below the root."""
         folder, base = os.path.split(path)
         real = os.path.normpath(os.path.join(os.path.realpath(folder), base))
         root = os.path.join(os.path.realpath(self._root), "")
@@ -86,24 +92,33 @@ class FolderStore(Store):
         return self._key_at(path) or self._key_at(real) or real
 
     def _links(self) -> Iterator[tuple[str, str]]:
-        """The report names the folders that cannot be read."""
+        """Skips the folders that cannot be read, which the report names."""
         with contextlib.suppress(FileNotFoundError, PermissionError):
             for prefix, entry in self._entries("", lambda *_: None):
-                if entry.is_symlink() and (target := self._target_of(key := prefix + entry.name)) is not None:
-                    is_folder = not target or target.endswith("/")
-                    yield f"{key}/" if is_folder else original_of(key) or key, target
+                if not entry.is_symlink():
+                    continue
+                key = prefix + entry.name
+                target = self._target_of(key)
+                if target is None:
+                    continue
+                if target == "" or target.endswith("/"):
+                    yield f"{key}/", target
+                else:
+                    yield original_of(key) or key, target
 
     def _may_be_one_file(self, key: str, other: str) -> bool:
         with contextlib.suppress(FileNotFoundError):
             return os.path.samefile(f"{self._root}/{key}", f"{self._root}/{other}")
         return False
 
-    def _readable(self, folder: str, skip: Skip) -> Iterator[Listed]:
+    def _readable(self, folder: str, on_unreadable: OnUnreadable) -> Iterator[Listed]:
         """A subclass's listing may leave files out, which must then never be orphans."""
-        return self._walk(folder, skip) if type(self).objects is FolderStore.objects else self.objects(folder)
+        if type(self).objects is not FolderStore.objects:
+            return self.objects(folder)
+        return self._walk(folder, on_unreadable)
 
-    def _walk(self, folder: str, skip: Skip) -> Iterator[Listed]:
-        for prefix, entry in self._entries(folder, skip):
+    def _walk(self, folder: str, on_unreadable: OnUnreadable) -> Iterator[Listed]:
+        for prefix, entry in self._entries(folder, on_unreadable):
             if entry.is_symlink() and os.path.isdir(entry):
                 continue
             try:
@@ -112,19 +127,20 @@ class FolderStore(Store):
                 continue
             yield prefix + entry.name, status.st_size, datetime.fromtimestamp(status.st_mtime, timezone.utc)
 
-    def _entries(self, folder: str, skip: Skip) -> Iterator[tuple[str, os.DirEntry[str]]]:
-        """Each file and link, after the key of its folder."""
+    def _entries(self, folder: str, on_unreadable: OnUnreadable) -> Iterator[tuple[str, os.DirEntry[str]]]:
+        """Yields the folder's key and the entry of each file and link."""
         self._root.stat()
         folders = [folder]
         while folders:
+            prefix = folders.pop()
             try:
-                entries = os.scandir(self._root / (prefix := folders.pop()))
+                entries = os.scandir(self._root / prefix)
             except (FileNotFoundError, NotADirectoryError):
                 continue
             except PermissionError as error:
                 if prefix == folder:
                     raise
-                skip(prefix, error)
+                on_unreadable(prefix, error)
                 continue
             with entries:
                 for entry in entries:
@@ -135,7 +151,8 @@ class FolderStore(Store):
 
     def _volume(self, _prefix: str) -> object:
         with contextlib.suppress(OSError):
-            return (status := self._root.stat()).st_dev, status.st_ino
+            status = self._root.stat()
+            return status.st_dev, status.st_ino
         return None
 
     def _is_blank(self, _prefix: str) -> bool:
@@ -144,6 +161,7 @@ class FolderStore(Store):
         return True
 
     def _prune(self, key: str) -> None:
+        """Removes the folder of a quarantined copy once that folder is empty."""
         if key.startswith(HIDDEN):
             with contextlib.suppress(OSError):
                 self._path(key).parent.rmdir()

@@ -4,12 +4,15 @@ from .._db import outbox
 from .context import DeleterContext
 
 
-def adopt(context: DeleterContext, kind: str, key: str, is_named: bool = False) -> None:
-    """Moves such a file into the present quarantine, if a worker has recorded its move or an operator has named it."""
-    place = context.store._former_place(key)
-    if not (place and context.store.exists(place)) or context.store.exists(key) or context.quarantine.copies_of(key):
+def adopt(context: DeleterContext, key: str, is_named: bool = False) -> None:
+    """Moves the file into the present quarantine, if a worker has recorded its move or an operator has named it."""
+    store = context.store
+    place = store._legacy_place(key)
+    if not place or not store.exists(place):
+        return
+    if store.exists(key) or context.quarantine.copies_of(key):
         return
     with context.begin() as connection:
-        is_ours = is_named or outbox.current().was_moved(connection, kind, key)
+        is_ours = is_named or outbox.current().was_moved(connection, context.kind, key)
     if is_ours and not context.find_used([place]):
-        context.store.move(place, context.quarantine.new_place(key))
+        store.move(place, context.quarantine.new_place(key))

@@ -1,144 +1,181 @@
 """The files that no row names. No transaction has said that they are unused, so any sign of a use keeps them."""
 
 import contextlib
-import itertools
-import json
 import re
-import tempfile
 import unicodedata
 from collections import Counter
 from collections.abc import Callable, Iterator
-from typing import IO, Any
+from typing import Literal, NamedTuple
 
 from .. import _say as say
 from .._db import outbox
 from .._outbox import Outbox, is_key
 from .aliases import Aliases
+from .context import KEYS_IN_MEMORY, DeleterContext
 from .derived import DerivedFiles
+from .encodings import readings
 from .finding import Finding
-from .mentions import Mentions, readings
-from .context import PAGE, DeleterContext
+from .mentions import Mentions
+from .spool import Spool, pages
 
 _FOLDERS_MAX = 1000
+Stage = Literal["new", "old", "leaving"]
+"""An unused file is newer or older than the delay, or is leaving because it is queued or quarantined."""
+
+
+class _Candidate(NamedTuple):
+    """A file that is queued unless there is a doubt."""
+
+    key: str
+    size: int
+    doubt: str | None
 
 
 class Orphans:
-    def __init__(self, context: DeleterContext, uploads: set[str], files: contextlib.ExitStack) -> None:
-        self._context, self._uploads = context, sorted(uploads, key=len, reverse=True)
-        self._unnamed, self._values, self._strays = (
-            files.enter_context(tempfile.TemporaryFile("w+")) for _ in range(3)
-        )
-        self._originals = DerivedFiles(files.enter_context(tempfile.TemporaryFile("w+")))
-        self._used = Counter[str]()
+    def __init__(
+        self, context: DeleterContext, aliases: Aliases, upload_folders: set[str], open_files: contextlib.ExitStack
+    ) -> None:
+        self._context = context
+        self._store = context.store
+        self._spelling = context.store._spelling()
+        self._aliases = aliases
+        self._upload_folders = sorted(upload_folders, key=len, reverse=True)
+        self._unused = Spool(open_files)
+        self._values = Spool(open_files)
+        self._candidates = Spool(open_files)
+        self._derived = DerivedFiles(open_files)
+        self._used_by_folder = Counter[str]()
 
-    def add(self, key: str, size: int, is_old: bool | None) -> None:
-        """The age is None for a file that is queued or quarantined already."""
-        _write(self._unnamed, key, size, is_old)
+    def add_unused(self, key: str, size: int, stage: Stage) -> None:
+        self._unused.add(key, size, stage)
 
-    def add_copy(self, key: str, size: int) -> None:
-        """A quarantined file whose purge is lost."""
-        _write(self._strays, key, size, None)
+    def add_copy_without_purge(self, key: str, size: int) -> None:
+        self._candidates.add(key, size, None)
 
-    def add_used(self, key: str) -> None:
-        name = self._context.store._name_of(key)
-        self._used[self._folder_of(name, self._used)] += 1
-        self._originals.add(name)
+    def add_used(self, name: str) -> None:
+        self._used_by_folder[self._folder_of(name, self._used_by_folder)] += 1
+        self._derived.add_original(name)
 
-    def add_queued(self, key: str) -> None:
-        """It may come back, and would then need its thumbnails."""
-        self._originals.add(self._context.store._name_of(key))
+    def protect_derived(self, key: str) -> None:
+        """Keeps the thumbnails of a file that is unused, but may be used again."""
+        self._derived.add_original(self._store._name_of(key))
 
-    def add_value(self, value: str, label: str, is_unmatched: bool) -> None:
-        """A checked column's value that is more than a key of the store. An unmatched one leads to no file there."""
-        _write(self._values, value, label, is_unmatched)
+    def add_value(self, value: str, column: str, *, is_unmatched: bool) -> None:
+        """Adds a checked column's value that may hide a name. An unmatched value leads to no file in the store."""
+        self._values.add(value, column, is_unmatched)
 
-    def judge(self, aliases: Aliases) -> Iterator[Finding]:
-        unnamed, name_of = _read(self._unnamed), self._context.store._name_of
-        spelling = self._context.store._spelling()
-        while page := list(itertools.islice(unnamed, PAGE)):
-            names = [name_of(key) for key, _, _ in page]
-            labels, bases = self._search(names)
-            originals = self._originals.find(names)
-            for key, size, is_old in page:
-                if label := labels.get(name := name_of(key)):
-                    text = say.MENTIONED_BUT_LEAVING(label) if is_old is None else say.MENTIONED_BY(label)
-                    yield Finding("mentioned", key, size, text)
-                if label or is_old is None:
-                    continue
-                if name in originals:
-                    yield Finding("derived", key, size, say.DERIVED_FROM(originals[name]))
-                    continue
-                yield Finding("orphan", key, size, "older than the delay" if is_old else "newer than the delay")
-                if is_old:
-                    doubt = "a row may name it in another spelling" if _base_of(name) in bases else None
-                    if aliases.is_target(key):
-                        doubt = "a link leads to it, and must be purged first"
-                    if spelling.may_change(name) and self._context.store.canonical_key(key) != key:
-                        doubt = "the store opens another file under this name"
-                    _write(self._strays, key, size, doubt)
+    def classify(self) -> Iterator[Finding]:
+        """Lists each unused file as mentioned, derived or an orphan. Call it after everything has been added."""
+        for page in pages(self._unused, KEYS_IN_MEMORY):
+            yield from self._classify_page(page)
 
-    def _search(self, names: list[str]) -> tuple[dict[str, str], set[str]]:
-        """The names that a value mentions, with its column, and the file names with which an unmatched value ends."""
-        mentions, all_bases, labels, bases = Mentions(names), set(map(_base_of, names)), dict[str, str](), set[str]()
-        for value, label, is_unmatched in _read(self._values):
+    def _classify_page(self, page: list[tuple[str, int, Stage]]) -> Iterator[Finding]:
+        names = [self._store._name_of(key) for key, _, _ in page]
+        mentioned_by = self._find_mentions(names)
+        unmatched_bases = self._find_unmatched_bases(names)
+        originals = self._derived.originals_of(names)
+        for name, (key, size, stage) in zip(names, page, strict=True):
+            if column := mentioned_by.get(name):
+                detail = say.MENTIONED_BUT_LEAVING(column) if stage == "leaving" else say.MENTIONED_BY(column)
+                yield Finding("mentioned", key, size, detail)
+            elif stage == "leaving":
+                continue
+            elif name in originals:
+                yield Finding("derived", key, size, say.DERIVED_FROM(originals[name]))
+            elif stage == "new":
+                yield Finding("orphan", key, size, "newer than the delay")
+            else:
+                yield Finding("orphan", key, size, "older than the delay")
+                self._candidates.add(key, size, self._doubt_about(key, name, unmatched_bases))
+
+    def _doubt_about(self, key: str, name: str, unmatched_bases: set[str]) -> str | None:
+        if self._spelling.may_change(name) and self._store.canonical_key(key) != key:
+            return "the store opens another file under this name"
+        if self._aliases.is_target(key):
+            return "a link leads to it, and must be purged first"
+        if _base_of(name) in unmatched_bases:
+            return "a row may name it in another spelling"
+        return None
+
+    def _find_mentions(self, names: list[str]) -> dict[str, str]:
+        """Maps each name that a value mentions to that value's column."""
+        mentions = Mentions(names)
+        columns: dict[str, str] = {}
+        for value, column, _ in self._values:
             for name in mentions.find(value):
-                labels.setdefault(name, label)
+                columns.setdefault(name, column)
+        return columns
+
+    def _find_unmatched_bases(self, names: list[str]) -> set[str]:
+        """Returns the base names of these files with which an unmatched value ends."""
+        bases = set(map(_base_of, names))
+        found: set[str] = set()
+        for value, _, is_unmatched in self._values:
             if is_unmatched:
-                texts = (text for one in (value, re.split("[?#]", value)[0]) for text in readings(one))
-                bases |= all_bases.intersection(map(_base_of, texts))
-        return labels, bases
+                without_query = re.split("[?#]", value)[0]
+                found |= bases.intersection(map(_base_of, [*readings(value), *readings(without_query)]))
+        return found
 
     def by_folder(self, prefix: str, undeclared: set[str]) -> Iterator[Finding]:
-        counts, sizes = Counter[str](), Counter[str]()
-        for key, size, doubt in self._under(prefix, undeclared):
-            if not doubt:
-                counts[folder := self._folder_of(self._context.store._name_of(key), counts)] += 1
-                sizes[folder] += size
+        counts = Counter[str]()
+        sizes = Counter[str]()
+        for candidate in self._candidates_under(prefix, undeclared):
+            if not candidate.doubt:
+                folder = self._folder_of(self._store._name_of(candidate.key), counts)
+                counts[folder] += 1
+                sizes[folder] += candidate.size
         for folder, count in sorted(counts.items()):
-            text = say.FOLDER_OF_UPLOADS if self._has_uploads(folder) else say.FOLDER_OF_OTHERS
-            yield Finding("folder", folder, sizes[folder], text(count, self._used[folder]))
+            message = say.FOLDER_OF_UPLOADS if self._has_uploads(folder) else say.FOLDER_OF_OTHERS
+            yield Finding("folder", folder, sizes[folder], message(count, self._used_by_folder[folder]))
 
     def queue(
-        self, deletions: Outbox, prefix: str, undeclared: set[str], delay: float, confirm: Callable[[int], bool]
+        self, prefix: str, undeclared: set[str], delay: float, confirm: Callable[[int], bool]
     ) -> Iterator[Finding]:
         count = 0
-        for key, _, doubt in self._under(prefix, undeclared):
-            count += not doubt
-            if doubt:
-                yield Finding("skipped", key, None, doubt)
-        count *= bool(count and confirm(count))
-        keys = (key for key, _, doubt in self._under(prefix, undeclared) if not doubt)
-        while count and (some := list(itertools.islice(keys, outbox.KEYS_PER_CALL))):
-            with self._context.begin() as connection:
-                deletions.enqueue_all(connection, some, delay=delay)
+        for candidate in self._candidates_under(prefix, undeclared):
+            if candidate.doubt:
+                yield Finding("skipped", candidate.key, None, candidate.doubt)
+            else:
+                count += 1
+        if count and confirm(count):
+            keys = (candidate.key for candidate in self._candidates_under(prefix, undeclared) if not candidate.doubt)
+            for page in pages(keys, outbox.KEYS_PER_CALL):
+                with self._context.begin() as connection:
+                    Outbox(self._context.kind).enqueue_all(connection, page, delay=delay)
+        else:
+            count = 0
         yield Finding("total", "newly queued", None, str(count))
 
-    def _under(self, prefix: str, undeclared: set[str]) -> Iterator[tuple[str, int, str | None]]:
-        for key, size, doubt in _read(self._strays):
-            if (name := self._context.store._name_of(key)).startswith(prefix):
-                doubt = "an undeclared column names it" if name in undeclared else doubt
-                yield key, size, doubt or (None if is_key(key) else "the outbox cannot hold its key")
+    def _candidates_under(self, prefix: str, undeclared: set[str]) -> Iterator[_Candidate]:
+        """`undeclared` has the names that were found in columns which the worker does not check."""
+        for key, size, doubt in self._candidates:
+            name = self._store._name_of(key)
+            if not name.startswith(prefix):
+                continue
+            if name in undeclared:
+                doubt = "an undeclared column names it"
+            elif not doubt and not is_key(key):
+                doubt = "the outbox cannot hold its key"
+            yield _Candidate(key, size, doubt)
 
     def _folder_of(self, name: str, known: Counter[str]) -> str:
-        """A field's folder, or else the topmost. With a folder for each user, the rest are counted together."""
+        """Returns a field's folder, or else the topmost. Folders beyond the limit are counted together."""
         top, slash, _ = name.partition("/")
-        folder = next((one for one in self._uploads if name.startswith(one)), top + slash if slash else "(top)")
+        folder = top + slash if slash else "(top)"
+        for upload_folder in self._upload_folders:
+            if name.startswith(upload_folder):
+                folder = upload_folder
+                break
         return folder if folder in known or len(known) < _FOLDERS_MAX else "(others)"
 
     def _has_uploads(self, folder: str) -> bool:
-        """If the code does not tell, as for a function that picks the folder, the files in use do."""
-        is_around = any(one.startswith(folder) for one in self._uploads)
-        return folder in self._uploads or (folder.endswith("/") and self._used[folder] > 0 and not is_around)
+        """Where a function picks the folder, only the files in use show that the application uploads there."""
+        if folder in self._upload_folders:
+            return True
+        if any(inner.startswith(folder) for inner in self._upload_folders):
+            return False
+        return folder.endswith("/") and self._used_by_folder[folder] > 0
 
 
 def _base_of(name: str) -> str:
     return unicodedata.normalize("NFC", name.rpartition("/")[2]).lower().replace("+", " ")
-
-
-def _write(file: IO[str], *row: object) -> None:
-    file.write(json.dumps(row) + "\n")
-
-
-def _read(file: IO[str]) -> Iterator[Any]:
-    file.seek(0)
-    return map(json.loads, file)

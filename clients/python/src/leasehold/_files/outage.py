@@ -3,27 +3,33 @@
 import math
 import threading
 
-FAILURES = 8
-"""So many in a row suggest an outage."""
-_LONGEST_S, _DELAY_MIN_S, _DELAY_MAX_S = 3600, 1, 30
+FAILURES_IN_A_ROW = 8
+"""This many failed files in a row suggest an outage."""
+_LONGEST_S = 3600
+_DELAY_MIN_S = 1
+_DELAY_MAX_S = 30
 
 
 class OutageDetector:
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._worked_at = self._since = -math.inf
+        self._worked_at = -math.inf
+        self._down_since = -math.inf
         self._put_off_at: dict[str, float] = {}
 
     def note_success(self, now: float) -> None:
         self._worked_at = now
 
     def delay_for(self, bundle: str, now: float) -> float | None:
-        """None if its files are to fail one by one, because the store has worked since the bundle last waited."""
+        """Returns how long the bundle should wait, or None if its files should fail one by one."""
         with self._lock:
-            if self._since <= self._worked_at:
-                self._since = now
-                self._put_off_at = {one: at for one, at in self._put_off_at.items() if now - at < _LONGEST_S}
-            if self._put_off_at.pop(bundle, now) < self._worked_at or now - self._since >= _LONGEST_S:
+            is_new_outage = self._down_since <= self._worked_at
+            if is_new_outage:
+                self._down_since = now
+                self._put_off_at = {name: time for name, time in self._put_off_at.items() if now - time < _LONGEST_S}
+            has_worked_since_last_wait = self._put_off_at.pop(bundle, now) < self._worked_at
+            down_s = now - self._down_since
+            if has_worked_since_last_wait or down_s >= _LONGEST_S:
                 return None
             self._put_off_at[bundle] = now
-            return min(max((now - self._since) / 4, _DELAY_MIN_S), _DELAY_MAX_S)
+            return min(max(down_s / 4, _DELAY_MIN_S), _DELAY_MAX_S)

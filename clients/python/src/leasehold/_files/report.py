@@ -1,254 +1,257 @@
-"""Compares the store, the columns and the outbox. Each is read once into temporary files, so memory stays flat."""
+"""Compares the store, the columns and the outbox. The rules are in tests/clients/rules/reports.txt."""
 
 import contextlib
 import itertools
-import json
-import tempfile
 import time
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
-from typing import IO, Any, TypeVar
+from typing import TypeVar
 
 from .. import _say as say
 from .._db import outbox
 from .._errors import LeaseError
 from .._outbox import Outbox
 from .aliases import Aliases
-from .columns import Columns, Use
-from .finding import Finding
-from .mentions import NameFilter, stem_of
-from .orphans import Orphans
 from .column_search import ColumnSearch
-from .context import PAGE, DeleterContext
+from .columns import Columns, Use
+from .context import KEYS_IN_MEMORY, DeleterContext
+from .finding import Finding
+from .inventory import Facts, Inventory
+from .orphans import Orphans
 from .successors import doubt_about
 
 T = TypeVar("T")
-_PARTS, _USED_SAMPLE, _PROGRESS_EVERY, _KEYS_PER_CHECK, _MANY = 128, 10_000, 50_000, 1000, 10
-_ROWS_PER_LINE = 50
-_OBJECT, _COPY, _QUEUED, _ROW, _USE, _MENTION = range(6)
-Facts = dict[int, Any]
-
-
-class _Part:
-    """Rows in a temporary file. One call of JSON for many rows is several times as fast as one for each."""
-
-    def __init__(self, file: IO[str]) -> None:
-        self._file = file
-        self._unwritten: list[Any] = []
-
-    def add(self, row: list[object]) -> None:
-        self._unwritten.append(row)
-        if len(self._unwritten) == _ROWS_PER_LINE:
-            self._file.write(json.dumps(self._unwritten) + "\n")
-            self._unwritten = []
-
-    def read(self) -> Iterator[Any]:
-        self._file.seek(0)
-        return itertools.chain(itertools.chain.from_iterable(map(json.loads, self._file)), self._unwritten)
+_USED_SAMPLE = 10_000
+_PROGRESS_EVERY = 50_000
+_KEYS_PER_CHECK = 1000
+_MANY_MISMATCHES = 10
 
 
 class Report:
-    def __init__(self, context: DeleterContext, kind: str, delay: float, progress: Callable[[str], object]) -> None:
-        self._context, self._outbox, self._delay, self._progress = context, Outbox(kind), delay, progress
-        self._counts, self._bytes = Counter[str](), Counter[str]()
+    def __init__(self, context: DeleterContext, delay: float, progress: Callable[[str], object]) -> None:
+        self._context = context
+        self._kind = Outbox(context.kind).kind
+        self._store = context.store
+        self._spelling = context.store._spelling()
+        self._columns = context.columns or Columns()
+        self._delay = delay
+        self._progress = progress
+        self._totals = _Totals()
+        """The files of each type of line."""
+        self._elsewhere = _Totals()
+        """The files that only a column of another schema keeps, by that column."""
+        self._unchecked: dict[str, str] = {}
+        """The columns that cannot be read, each with its obstacle."""
+        self._unreadable_folders: list[Finding] = []
         self._used_names: set[str] = set()
         self._unused_names: set[str] = set()
-        self._unchecked: dict[str, str] = {}
-        self._unreadable: list[Finding] = []
-        self._counts_elsewhere, self._bytes_elsewhere = Counter[str](), Counter[str]()
-        self._columns = context.columns or Columns()
-        self._spelling = context.store._spelling()
-        with context.begin() as connection:
-            self._successors = outbox.current().successors(connection, kind)
-            self._unlisted_successors = set(self._successors.values())
-            self._sieve = NameFilter() if self._columns._has_texts(connection) else None
 
     def run(self, queue: str | None, confirm: Callable[[int], bool]) -> Iterator[Finding]:
-        with contextlib.ExitStack() as files:
-            self._parts = [_Part(files.enter_context(tempfile.TemporaryFile("w+"))) for _ in range(_PARTS)]
-            self._orphans = Orphans(self._context, self._columns._upload_folders(), files)
-            self._read_store()
-            self._aliases = Aliases(self._context.store)
-            self._read_database()
-            for finding in itertools.chain(self._compare(), self._orphans.judge(self._aliases)):
-                self._counts[finding.type] += 1
-                self._bytes[finding.type] += finding.size or 0
+        """`queue` is the prefix of the orphans to queue, or None."""
+        with contextlib.ExitStack() as open_files:
+            self._read(open_files)
+            for finding in itertools.chain(self._compare(), self._orphans.classify()):
+                self._totals.add(finding.type, finding.size or 0)
                 yield finding
             yield from self._remarks()
-            search = ColumnSearch(self._used_names, self._unused_names, self._context.begin)
-            yield from search.run(self._columns, self._progress)
-            yield from self._orphans.by_folder(queue or "", search.found)
-            for name in "used", "queued", "quarantined", "orphan", "derived", "mentioned", "missing":
-                if self._counts[name] or name not in ("derived", "mentioned"):
-                    yield Finding("total", name, self._bytes[name], str(self._counts[name]))
+            self._search = ColumnSearch(self._used_names, self._unused_names, self._context.begin)
+            yield from self._search.run(self._columns, self._progress)
+            yield from self._orphans.by_folder(queue or "", self._search.found)
+            yield from self._total_lines()
             if queue is not None:
-                self._refuse_in_doubt(search)
-                yield from self._orphans.queue(self._outbox, queue, search.found, self._delay, confirm)
+                self._refuse_in_doubt()
+                yield from self._orphans.queue(queue, self._search.found, self._delay, confirm)
 
-    def _remarks(self) -> Iterator[Finding]:
-        yield from self._unreadable
-        yield from (Finding("unchecked", label, None, obstacle) for label, obstacle in self._unchecked.items())
-        for label, count in sorted(self._counts_elsewhere.items()):
-            yield Finding("elsewhere", label, self._bytes_elsewhere[label], say.KEPT_ELSEWHERE(count))
-        missing, unnamed = self._counts["missing"], self._counts["orphan"] + self._counts["mentioned"]
-        if min(missing, unnamed) >= min(_MANY, max(2, self._counts["used"])) and missing * 100 >= self._counts["used"]:
-            yield Finding("doubt", "keys", None, say.KEYS_DIFFER(missing, unnamed))
+    def _read(self, open_files: contextlib.ExitStack) -> None:
+        with self._context.begin() as connection:
+            self._successors = outbox.current().successors(connection, self._kind)
+            self._unlisted_successors = set(self._successors.values())
+            self._inventory = Inventory(self._store, open_files, has_texts=self._columns._has_texts(connection))
+        self._read_store()
+        self._aliases = Aliases(self._store)
+        self._orphans = Orphans(self._context, self._aliases, self._columns._upload_folders(), open_files)
+        with self._context.begin() as connection:
+            for key in self._counted(outbox.current().keys(connection, self._kind), "queued keys"):
+                self._inventory.add_queued(self._key_of(key))
+            for use in self._counted(self._columns._uses(connection), "rows"):
+                self._add_use(use)
 
     def _read_store(self) -> None:
-        old, is_empty, is_static = time.time() - self._delay, True, self._columns._static_files()
+        def on_unreadable(folder: str, error: Exception) -> None:
+            self._unreadable_folders.append(Finding("unreadable", folder, None, say.FOLDER_UNREADABLE(error)))
 
-        def skip(folder: str, error: Exception) -> None:
-            self._unreadable.append(Finding("unreadable", folder, None, say.FOLDER_UNREADABLE(error)))
-
-        for key, original, size, changed in self._counted(self._context.listing("", skip), "objects"):
+        old_until = time.time() - self._delay
+        is_static = self._columns._static_files()
+        is_empty = True
+        for key, original, size, changed in self._counted(self._context.listing("", on_unreadable), "objects"):
             if original:
-                self._note(original, _COPY, size)
+                self._inventory.add_copy(original, size)
             elif not is_static(key):
-                self._note(key, _OBJECT, [size, changed <= old])
+                self._inventory.add_object(key, size, is_old=changed <= old_until)
             self._unlisted_successors.discard(key)
             is_empty = False
         if is_empty:
             raise LeaseError(say.STORE_EMPTY())
 
-    def _read_database(self) -> None:
-        """The columns come last, when the sieve has every name."""
-        with self._context.begin() as connection:
-            for key in self._counted(outbox.current().keys(connection, self._outbox.kind), "queued keys"):
-                self._note(self._key_of(key), _QUEUED, True)
-            for use in self._counted(self._columns._uses(connection), "rows"):
-                self._note_use(use)
-
-    def _note_use(self, use: Use) -> None:
-        sort, value, place = use
-        if sort == "unchecked":
-            self._unchecked[place.label] = value
-        elif sort == "text":
-            for stem in self._sieve.find(value) if self._sieve else ():
-                self._write(stem, [stem, _MENTION, [place.is_own, place.label]])
-        elif sort == "foreign":
-            self._orphans.add_value(value, place.label, True)
+    def _add_use(self, use: Use) -> None:
+        if use.type == "key":
+            self._inventory.add_row(self._key_of(use.value), use.column)
+        elif use.type == "possible key":
+            self._inventory.add_possible_row(self._key_of(use.value), use.column)
+            self._orphans.add_value(self._store._name_of(use.value), use.column.label, is_unmatched=False)
+        elif use.type == "foreign":
+            self._orphans.add_value(use.value, use.column.label, is_unmatched=True)
+        elif use.type == "text":
+            self._inventory.add_text(use.value, use.column)
         else:
-            self._note(self._key_of(value), _ROW if sort == "key" else _USE, [place.is_own, place.label])
-            if sort == "possible key":
-                self._orphans.add_value(self._context.store._name_of(value), place.label, False)
+            self._unchecked[use.column.label] = use.value
 
     def _key_of(self, name: str) -> str:
-        store = self._context.store
-        return store.canonical_key(name) if self._spelling.may_change(store._name_of(name)) else name
+        if self._spelling.may_change(self._store._name_of(name)):
+            return self._store.canonical_key(name)
+        return name
 
-    def _note(self, key: str, fact: int, value: object) -> None:
-        """A key's facts go to the same part as the mentions of its name."""
-        stem = stem_of(self._context.store._name_of(key)) if self._sieve else key
-        if self._sieve and fact in (_OBJECT, _COPY, _QUEUED):
-            self._sieve.add(stem)
-        self._write(stem, [key, fact, value])
-
-    def _write(self, stem: str, row: list[object]) -> None:
-        self._parts[hash(stem) % _PARTS].add(row)
-
-    def _counted(self, things: Iterable[T], name: str) -> Iterator[T]:
+    def _counted(self, items: Iterable[T], noun: str) -> Iterator[T]:
         count = 0
-        for count, thing in enumerate(things, 1):
+        for count, item in enumerate(items, 1):
             if count % _PROGRESS_EVERY == 0:
-                self._progress(f"read {count} {name}")
-            yield thing
-        self._progress(f"read all {count} {name}")
+                self._progress(f"read {count} {noun}")
+            yield item
+        self._progress(f"read all {count} {noun}")
 
     def _compare(self) -> Iterator[Finding]:
-        """A key that no column names may still be kept by a pattern, or by the application's own check."""
-        doubtful: dict[str, Facts] = {}
-        for key, facts in self._counted((pair for part in self._parts for pair in self._facts_in(part)), "keys"):
-            if _USE not in facts:
-                doubtful[key] = facts
+        unnamed: dict[str, Facts] = {}
+        for key, facts in self._counted(self._inventory, "keys"):
+            if facts.column is None:
+                unnamed[key] = facts
             else:
-                is_own, label = facts[_USE]
-                if not is_own and _OBJECT in facts:
-                    self._counts_elsewhere[label] += 1
-                    self._bytes_elsewhere[label] += facts[_OBJECT][0]
-                yield from self._judge(key, facts, True, label)
-            if len(doubtful) == _KEYS_PER_CHECK:
-                yield from self._check(doubtful)
-        yield from self._check(doubtful)
+                yield from self._report_used(key, facts, facts.column)
+            if len(unnamed) == _KEYS_PER_CHECK:
+                yield from self._check(unnamed)
+                unnamed = {}
+        yield from self._check(unnamed)
 
-    def _facts_in(self, part: _Part) -> Iterator[tuple[str, Facts]]:
-        found: dict[str, Facts] = defaultdict(dict)
-        mentions: dict[str, Facts] = defaultdict(dict)
-        for key, fact, value in part.read():
-            facts = (mentions if fact == _MENTION else found)[key]
-            facts.setdefault(fact, value)
-            if fact in (_ROW, _USE, _MENTION):
-                _add_use(facts, value)
-        for key, facts in found.items():
-            if mentions and (mention := mentions.get(stem_of(self._context.store._name_of(key)))):
-                _add_use(facts, mention[_USE])
-            if facts.keys() != {_USE}:
-                yield key, facts
+    def _check(self, unnamed: dict[str, Facts]) -> Iterator[Finding]:
+        used = self._find_other_uses(list(unnamed))
+        for key, facts in unnamed.items():
+            if key in used:
+                yield from self._report_used(key, facts, used[key])
+            else:
+                yield from self._report_unused(key, facts)
 
-    def _check(self, doubtful: dict[str, Facts]) -> Iterator[Finding]:
-        used = (self._columns._named_in_code if self._context.columns else self._context.find_used)(list(doubtful))
-        linked = [key for key in doubtful if key not in used and self._aliases.is_linked(key)]
-        if linked and self._context.columns:
-            # A column gives no reason if only its lenient collation matches, and then the row opens another file.
-            used = {**used, **{key: why for key, why in self._context.find_used(linked).items() if why}}
-        for key, facts in doubtful.items():
-            yield from self._judge(key, facts, key in used, used.get(key))
-        doubtful.clear()
+    def _find_other_uses(self, keys: list[str]) -> dict[str, str | None]:
+        """A key that no column names may still be kept by a pattern, an alias, or the application's own check."""
+        if not self._context.columns:
+            return self._context.find_used(keys)
+        used: dict[str, str | None] = dict(self._columns._named_in_code(keys))
+        aliased = [key for key in keys if key not in used and self._aliases.is_linked(key)]
+        # A column gives no reason if only its lenient collation matches, and then the row opens another file.
+        return used | {key: reason for key, reason in self._context.find_used(aliased).items() if reason}
 
-    def _judge(self, key: str, facts: Facts, is_used: bool, reason: str | None) -> Iterator[Finding]:
-        size, is_old = facts.get(_OBJECT, (None, False))
-        sample, most = (self._used_names, _USED_SAMPLE) if is_used else (self._unused_names, PAGE)
-        if len(sample) < most:
-            sample.add(self._context.store._name_of(key))
-        if is_used and _OBJECT in facts:
-            self._counts["used"] += 1
-            self._bytes["used"] += size
-            self._orphans.add_used(key)
-        elif _QUEUED in facts:
-            targets = self._context.store._targets_of(key) if key in self._aliases.link_keys else []
-            for needed in key, *targets:
-                self._orphans.add_queued(needed)
-        if _COPY in facts and _QUEUED not in facts:
-            self._orphans.add_copy(key, facts[_COPY])
+    def _report_used(self, key: str, facts: Facts, reason: str | None) -> Iterator[Finding]:
+        name = self._store._name_of(key)
+        if len(self._used_names) < _USED_SAMPLE:
+            self._used_names.add(name)
+        if facts.size is not None:
+            self._totals.add("used", facts.size)
+            self._orphans.add_used(name)
+            if facts.column and not facts.is_own_column:
+                self._elsewhere.add(facts.column, facts.size)
+        elif facts.is_queued:
+            self._protect_derived(key)
         use = f"in use by {reason}" if reason else "in use"
-        if _COPY in facts:
-            wait = "waits for its purge" if _QUEUED in facts else "no purge is queued"
-            yield Finding("quarantined", key, facts[_COPY], f"{use}: restore it" if is_used and size is None else wait)
-        elif _QUEUED in facts:
-            yield Finding("queued", key, size, f"would be kept: {use}" if is_used else self._verdict_on_unused(key))
-        if not is_used and facts.keys() & {_OBJECT, _COPY}:
-            self._orphans.add(key, facts.get(_COPY, size), None if facts.keys() & {_COPY, _QUEUED} else is_old)
-        if _ROW in facts and not facts.keys() & {_OBJECT, _COPY}:
-            self._orphans.add_value(self._context.store._name_of(key), facts[_ROW][1], True)
-            if self._is_missing(key):
-                yield Finding("missing", key, None, use)
-        elif key in self._aliases.link_keys and facts.keys() >= {_ROW, _OBJECT} and self._is_missing(key):
+        if facts.copy_size is not None:
+            advice = f"{use}: restore it" if facts.size is None else None
+            yield self._report_copy(key, facts, advice)
+        elif facts.is_queued:
+            yield Finding("queued", key, facts.size, f"would be kept: {use}")
+        if facts.has_row and facts.column and not facts.is_stored:
+            self._orphans.add_value(name, facts.column, is_unmatched=True)
+        if facts.has_row and self._is_missing(key, facts):
             yield Finding("missing", key, None, use)
+
+    def _report_unused(self, key: str, facts: Facts) -> Iterator[Finding]:
+        if len(self._unused_names) < KEYS_IN_MEMORY:
+            self._unused_names.add(self._store._name_of(key))
+        if facts.is_queued:
+            self._protect_derived(key)
+        if facts.copy_size is not None:
+            yield self._report_copy(key, facts, advice=None)
+            self._orphans.add_unused(key, facts.copy_size, "leaving")
+        elif facts.is_queued:
+            yield Finding("queued", key, facts.size, self._verdict_on_unused(key))
+            if facts.size is not None:
+                self._orphans.add_unused(key, facts.size, "leaving")
+        elif facts.size is not None:
+            self._orphans.add_unused(key, facts.size, "old" if facts.is_old else "new")
+
+    def _report_copy(self, key: str, facts: Facts, advice: str | None) -> Finding:
+        if facts.is_queued:
+            return Finding("quarantined", key, facts.copy_size, advice or "waits for its purge")
+        self._orphans.add_copy_without_purge(key, facts.copy_size or 0)
+        return Finding("quarantined", key, facts.copy_size, advice or "no purge is queued")
+
+    def _protect_derived(self, key: str) -> None:
+        self._orphans.protect_derived(key)
+        if self._aliases.is_link(key):
+            for target in self._store._targets_of(key):
+                self._orphans.protect_derived(target)
 
     def _verdict_on_unused(self, key: str) -> str:
         successor = self._successors.get(key, "")
-        is_suspect = successor in self._unlisted_successors or successor in self._aliases.link_keys
-        if is_suspect and (doubt := doubt_about(self._context, self._outbox.kind, key, successor)):
+        is_suspect = successor in self._unlisted_successors or self._aliases.is_link(successor)
+        if is_suspect and (doubt := doubt_about(self._context, key, successor)):
             return f"would be kept: {doubt}"
         return "would be quarantined" if self._context.has_quarantine else "would be deleted"
 
-    def _is_missing(self, key: str) -> bool:
-        """It may have been uploaded since the listing. A store may refuse to look for a value that is no key."""
-        with contextlib.suppress(Exception):
-            return not self._context.store._can_open(key)
-        return True
+    def _is_missing(self, key: str, facts: Facts) -> bool:
+        """Asks the store again, because a file may be newer than the listing, and a listed link may lead nowhere."""
+        is_listed_link = facts.size is not None and self._aliases.is_link(key)
+        if facts.is_stored and not is_listed_link:
+            return False
+        try:
+            return not self._store._can_open(key)
+        except Exception:  # A store may refuse to look for a value that is no key.
+            return True
 
-    def _refuse_in_doubt(self, search: ColumnSearch) -> None:
-        for label, obstacle in self._unchecked.items():
-            raise LeaseError(say.ORPHANS_IN_DOUBT(label, obstacle))
-        for label, is_read in search.naming_unused.items():
-            if not is_read or len(self._unused_names) == PAGE:
-                raise LeaseError(say.ORPHANS_NAMED(label))
-        used, missing = self._counts["used"], self._counts["missing"]
+    def _remarks(self) -> Iterator[Finding]:
+        yield from self._unreadable_folders
+        for column, obstacle in self._unchecked.items():
+            yield Finding("unchecked", column, None, obstacle)
+        for column, count in sorted(self._elsewhere.counts.items()):
+            yield Finding("elsewhere", column, self._elsewhere.sizes[column], say.KEPT_ELSEWHERE(count))
+        counts = self._totals.counts
+        unnamed = counts["orphan"] + counts["mentioned"]
+        many = min(_MANY_MISMATCHES, max(2, counts["used"]))
+        is_one_percent_missing = counts["missing"] * 100 >= counts["used"]
+        if counts["missing"] >= many and unnamed >= many and is_one_percent_missing:
+            yield Finding("doubt", "keys", None, say.KEYS_DIFFER(counts["missing"], unnamed))
+
+    def _total_lines(self) -> Iterator[Finding]:
+        for name in "used", "queued", "quarantined", "orphan", "derived", "mentioned", "missing":
+            count = self._totals.counts[name]
+            if count or name not in ("derived", "mentioned"):
+                yield Finding("total", name, self._totals.sizes[name], str(count))
+
+    def _refuse_in_doubt(self) -> None:
+        for column, obstacle in self._unchecked.items():
+            raise LeaseError(say.ORPHANS_IN_DOUBT(column, obstacle))
+        for column, is_read in self._search.naming_unused.items():
+            if not is_read or len(self._unused_names) == KEYS_IN_MEMORY:
+                raise LeaseError(say.ORPHANS_NAMED(column))
+        used = self._totals.counts["used"]
+        missing = self._totals.counts["missing"]
         if used == 0 or missing > used:
             raise LeaseError(say.STORE_DIFFERS(used, missing))
 
 
-def _add_use(facts: Facts, use: list[Any]) -> None:
-    """A use is whether a place is the application's own, and its label. The first own one is the reason."""
-    if _USE not in facts or use[0] > facts[_USE][0]:
-        facts[_USE] = use
+class _Totals:
+    """The number and the bytes of the files in each group."""
+
+    def __init__(self) -> None:
+        self.counts = Counter[str]()
+        self.sizes = Counter[str]()
+
+    def add(self, group: str, size: int) -> None:
+        self.counts[group] += 1
+        self.sizes[group] += size

@@ -12,25 +12,29 @@ from .catalog import TableColumn
 
 class Scope(NamedTuple):
     ignore: tuple[str, ...] = ()
+    """Patterns of the columns whose rows need no file."""
     is_strict: bool = True
-    """False for the settings of 0.5.0, which read no other schema and so cannot be stopped by one."""
+    """Whether an unreadable table in another schema stops the check. It must not stop an application with the settings
+    of release 0.5.0, which read no other schema."""
 
-    def ignores(self, place: TableColumn) -> bool:
-        return any(fnmatchcase(place.label, pattern) for pattern in self.ignore)
+    def ignores(self, column: TableColumn) -> bool:
+        return any(fnmatchcase(column.label, pattern) for pattern in self.ignore)
 
     def select(self, name: str, found: list[TableColumn]) -> list[TableColumn]:
-        """The application's own come first. One that still has an obstacle is not to be read."""
-        own = [place for place in found if place.is_own]
-        places = own + [place for place in found if not (place.is_own or self.ignores(place))]
-        if not places:
+        """Returns the application's own columns first. The caller must skip a column that has an obstacle."""
+        own = [column for column in found if column.is_own]
+        others = [column for column in found if not column.is_own and not self.ignores(column)]
+        if not own and not others:
             raise LeaseError(say.COLUMN_MISSING(name))
-        for place in (place for place in places if place.obstacle):
-            if place.is_own:
-                raise LeaseError(say.COLUMN_UNCHECKED(place.label, place.obstacle))
+        for column in own + others:
+            if not column.obstacle:
+                continue
+            if column.is_own:
+                raise LeaseError(say.COLUMN_UNCHECKED(column.label, column.obstacle))
             if self.is_strict or not own:
-                raise LeaseError(say.OTHER_COLUMN_UNCHECKED(place.label, place.obstacle))
-            warn_once(say.OTHER_COLUMN_SKIPPED(place.label, place.obstacle))
-        return places
+                raise LeaseError(say.OTHER_COLUMN_UNCHECKED(column.label, column.obstacle))
+            warn_once(say.OTHER_COLUMN_SKIPPED(column.label, column.obstacle))
+        return own + others
 
 
 @functools.cache

@@ -1,4 +1,4 @@
-"""Where the files are."""
+"""The interface to the folder or bucket that has the files."""
 
 import abc
 import enum
@@ -8,15 +8,16 @@ from datetime import datetime
 
 QUARANTINE = ".quarantine/"
 HIDDEN = f"{QUARANTINE}~/"
-"""Below it, each key is a folder, in which its file has a random name."""
+"""In this folder, each key has a folder of its own, in which its file has a random name."""
 Listed = tuple[str, int, datetime]
-Skip = Callable[[str, Exception], object]
+OnUnreadable = Callable[[str, Exception], object]
+"""Gets a folder that cannot be listed, and the error."""
 UNTIDY_PATTERNS = ".%", "/%", "%.", "%/", "%./%", "%//%", "%\\%"
-"""What `is_untidy` finds, for LIKE."""
+"""These LIKE patterns match the names that `is_untidy` accepts."""
 SOFT_DELETED = "soft-deleted"
-"""It stands for the id of a version that only the end of its retention removes."""
+"""This text stands for the id of a version that only the end of its retention removes."""
 LINKS_MAX = 8
-"""So many links in a row are followed, which also ends a circle."""
+"""At most this many links in a row are followed, because links can form a circle."""
 
 
 class Spelling(enum.IntEnum):
@@ -24,11 +25,13 @@ class Spelling(enum.IntEnum):
 
     EXACT = 0
     PATHS = 1
-    """Only untidy ones, and those that lead through a link."""
+    """The store changes only untidy names, and names that lead through a link."""
     ANY = 2
 
     def may_change(self, name: str) -> bool:
-        return is_untidy(name) if self is Spelling.PATHS else self is Spelling.ANY
+        if self is Spelling.PATHS:
+            return is_untidy(name)
+        return self is Spelling.ANY
 
 
 def is_untidy(name: str) -> bool:
@@ -40,11 +43,11 @@ class Store(abc.ABC):
 
     @abc.abstractmethod
     def delete(self, key: str) -> None:
-        """It must accept a missing object."""
+        """Deletes the object. A missing object is no error."""
 
     @abc.abstractmethod
     def exists(self, key: str) -> bool:
-        """It must raise if it cannot tell."""
+        """Whether the store has the object. It must raise an error if it cannot tell."""
 
     @abc.abstractmethod
     def move(self, source: str, target: str) -> None:
@@ -77,20 +80,21 @@ class Store(abc.ABC):
         return Spelling.EXACT if type(self).canonical_key is Store.canonical_key else Spelling.ANY
 
     def _target_of(self, _key: str) -> str | None:
-        """If this is a link: the key to which it leads, or an absolute path outside the store."""
+        """Returns the key to which a link leads, or an absolute path outside the store. A file has no target."""
         return None
 
     def _links(self) -> Iterable[tuple[str, str]]:
-        """Each link with its target, also those in the quarantine. A folder's key ends with a slash."""
+        """Lists each link with its target, including quarantined links. A folder's key ends with a slash."""
         return ()
 
     def _targets_of(self, key: str) -> list[str]:
-        """The further objects that opening this key needs. The last one has the content."""
+        """Returns the further objects that opening this key needs. The last one has the content."""
         targets: list[str] = []
         while len(targets) < LINKS_MAX and (target := self._target_of(key)):
             if target.endswith("/") or os.path.isabs(target):
                 break
-            targets.append(key := target)
+            targets.append(target)
+            key = target
         return targets
 
     def _can_open(self, name: str) -> bool:
@@ -98,36 +102,36 @@ class Store(abc.ABC):
         return all(map(self.exists, [key, *self._targets_of(key)]))
 
     def _may_be_one_file(self, _key: str, _other: str) -> bool:
-        """For two keys that differ only in a way that some stores ignore."""
+        """Whether two keys may open one file. They differ only in a way that some stores ignore."""
         return True
 
-    def _former_place(self, _key: str) -> str | None:
-        """Where release 0.6.0 has quarantined the file, if the application can have a file of its own there."""
+    def _legacy_place(self, _key: str) -> str | None:
+        """Returns where release 0.6.0 has quarantined the file, if the application may use that place too."""
         return None
 
     def _prefixes(self) -> list[str]:
-        """A store that joins several tells them apart by the beginning of a key."""
+        """A store that joins several storages gives the keys of each storage a prefix."""
         return [""]
 
     def _prefix_of(self, _key: str) -> str:
         return ""
 
     def _name_of(self, key: str) -> str:
-        """The end of the key, by which the application knows the file."""
+        """Returns the name by which the application knows the file, without the storage's prefix."""
         return key
 
     def _under(self, folder: str) -> Iterable[Listed]:
-        """As `objects`, for a folder that is written as a key."""
+        """Lists a folder of one storage. The folder begins with that storage's prefix."""
         return self.objects(folder)
 
-    def _readable(self, folder: str, _skip: Skip) -> Iterable[Listed]:
-        """As `objects`, but it goes on after an inner folder that cannot be read."""
+    def _readable(self, folder: str, _on_unreadable: OnUnreadable) -> Iterable[Listed]:
+        """Lists as `objects` does, but goes on after an inner folder that cannot be read."""
         return self.objects(folder)
 
     def _volume(self, _prefix: str) -> object:
-        """It changes if the store is exchanged under a running worker."""
+        """Returns a value that changes if the store is exchanged under a running worker."""
         return None
 
     def _is_blank(self, _prefix: str) -> bool:
-        """Whether it looks as a mount point does without its volume."""
+        """Whether the store looks as a mount point does without its volume."""
         return False

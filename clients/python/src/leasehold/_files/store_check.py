@@ -1,18 +1,21 @@
 """Tests a worker's store before a deletion relies on it. The rules are in tests/clients/rules/stores.txt."""
 
 import contextlib
-import itertools
 import secrets
 import threading
 import time
-from collections.abc import Callable, Iterable
+from typing import Protocol
 
 from .. import _say as say
 from .._errors import LeaseError
 from .._link.kafka import log
 from .quarantine import Quarantine
 
-_KEYS_MAX, _SAMPLE_MAX, _ERRORS_MAX, _AGAIN_S = 20, 100, 3, 300
+# These limits bound the calls of the store that one check makes.
+_DUE_KEYS_MAX = 20
+_SAMPLE_MAX = 100
+_ERRORS_MAX = 3
+_RETRY_S = 300
 
 
 class StoreCheckFailed(LeaseError):
@@ -23,58 +26,87 @@ class _CannotTell(Exception):
     """The store is down, or the worker may only delete."""
 
 
-class StoreCheck:
-    def __init__(self, quarantine: Quarantine, is_on: bool) -> None:
-        self._store, self._quarantine, self._is_on = quarantine.store, quarantine, is_on
-        self._lock = threading.Lock()
-        self._volumes: dict[str, object] = {}
-        self._silent_until: dict[str, float] = {}
+class Evidence(Protocol):
+    """What the database knows about the store."""
 
-    def require(
-        self, prefix: str, keys: list[str], sample: Callable[[], Iterable[str]], have_begun: Callable[[], bool]
-    ) -> None:
-        """One file is proof: of the keys that are due, or of the sample of those in use."""
+    def sample(self, prefix: str) -> list[str]:
+        """Returns some keys that the store should have."""
+
+    def have_begun(self, keys: list[str]) -> bool:
+        """Whether an earlier attempt has begun to delete all of these keys."""
+
+
+class NoEvidence:
+    """Stands in for a database that the check cannot read, and raises no suspicion."""
+
+    def sample(self, prefix: str) -> list[str]:
+        return []
+
+    def have_begun(self, keys: list[str]) -> bool:
+        return True
+
+
+class StoreCheck:
+    def __init__(self, quarantine: Quarantine, has_quarantine: bool) -> None:
+        self._store = quarantine.store
+        self._quarantine = quarantine
+        self._has_quarantine = has_quarantine
+        self._lock = threading.Lock()
+        self._passed_volumes: dict[str, object] = {}
+        self._retry_at: dict[str, float] = {}
+
+    def require(self, prefix: str, due_keys: list[str], evidence: Evidence) -> None:
+        """Tests the storage with this prefix, unless it has passed and is still on the same volume."""
         with self._lock:
             volume = self._store._volume(prefix)
-            if self._volumes.get(prefix, self) == volume or time.monotonic() < self._silent_until.get(prefix, 0):
+            has_passed = prefix in self._passed_volumes and self._passed_volumes[prefix] == volume
+            if has_passed or time.monotonic() < self._retry_at.get(prefix, 0):
                 return
             try:
-                used: list[str] = []
-                if not (found := self._find(keys[:_KEYS_MAX])):
-                    found = self._find(used := list(itertools.islice(dict.fromkeys(sample()), _SAMPLE_MAX)))
+                found = self._find_known_file(prefix, due_keys, evidence)
             except _CannotTell as cause:
                 log.info("the store was not tested, because it does not say whether a file exists: %s", cause)
-                self._silent_until[prefix] = time.monotonic() + _AGAIN_S
+                self._retry_at[prefix] = time.monotonic() + _RETRY_S
                 return
-            if not found and used:
-                raise StoreCheckFailed(say.WRONG_STORE(len(used), used[0]))
-            # An earlier attempt may have deleted the last file.
-            if not found and keys and self._store._is_blank(prefix) and not have_begun():
-                raise StoreCheckFailed(say.STORE_BLANK(keys[0]))
-            if found:
-                if self._is_on:
-                    self._probe(prefix, found)
-                self._volumes[prefix] = volume
+            if not found:
+                return
+            if self._has_quarantine:
+                self._probe(prefix, found)
+            self._passed_volumes[prefix] = volume
 
-    def _find(self, keys: list[str]) -> str | None:
-        """A store may refuse to look for a value that is no key."""
+    def _find_known_file(self, prefix: str, due_keys: list[str], evidence: Evidence) -> str | None:
+        """One file that is due or in use shows that the store is the right one. None means that none is expected."""
+        if found := self._first_stored(due_keys[:_DUE_KEYS_MAX]):
+            return found
+        used = list(dict.fromkeys(evidence.sample(prefix)))[:_SAMPLE_MAX]
+        if found := self._first_stored(used):
+            return found
+        if used:
+            raise StoreCheckFailed(say.WRONG_STORE(len(used), used[0]))
+        # An earlier attempt may have deleted the last file.
+        if due_keys and self._store._is_blank(prefix) and not evidence.have_begun(due_keys):
+            raise StoreCheckFailed(say.STORE_BLANK(due_keys[0]))
+        return None
+
+    def _first_stored(self, keys: list[str]) -> str | None:
+        """Allows a few errors, because a store may refuse to look for a value that is no key."""
         errors = 0
         for key in map(self._store.canonical_key, keys):
             try:
-                if self._store.exists(key) or (self._is_on and self._quarantine.copies_of(key)):
+                if self._store.exists(key) or (self._has_quarantine and self._quarantine.copies_of(key)):
                     return key
             except FileNotFoundError:
                 pass
             except Exception as error:
-                if (errors := errors + 1) == min(_ERRORS_MAX, len(keys)):
+                errors += 1
+                if errors == min(_ERRORS_MAX, len(keys)):
                     raise _CannotTell(repr(error)) from error
         return None
 
     def _probe(self, prefix: str, beside: str) -> None:
-        """It lies beside a real file, because a policy may allow only some folders."""
+        """Tests the quarantine with a file beside a real one, because a policy may allow only some folders."""
         folder, slash, _ = beside.removeprefix(prefix).rpartition("/")
         key = self._store.canonical_key(f"{prefix}{folder}{slash}.leasehold-probe-{secrets.token_hex(8)}")
-        step = "move"
         try:
             self._store.put_probe(key)
         except NotImplementedError:
@@ -82,10 +114,12 @@ class StoreCheck:
         except Exception as error:
             log.warning(say.PROBE_REFUSED(repr(error)))
             return
+        step = "move"
         try:
             self._quarantine.put_away(key, [])
             step = "find"
-            if self._store.exists(key) or not (copies := self._quarantine.copies_of(key)):
+            copies = self._quarantine.copies_of(key)
+            if self._store.exists(key) or not copies:
                 raise OSError("it is not in the quarantine after its move")
             step = "bring back"
             self._quarantine.bring_back(key, copies)

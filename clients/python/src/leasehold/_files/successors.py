@@ -11,7 +11,7 @@ RECHECK_S = 7 * 86400
 _RENAMES_MAX = 100  # it ends a circle
 
 
-def doubt_about(context: DeleterContext, kind: str, key: str, successor: str) -> str | None:
+def doubt_about(context: DeleterContext, key: str, successor: str) -> str | None:
     """Why the unused file must stay, if it must. The row may have been renamed again since."""
     for _ in range(_RENAMES_MAX):
         if _is_stored(context, key, successor):
@@ -20,7 +20,7 @@ def doubt_about(context: DeleterContext, kind: str, key: str, successor: str) ->
         if context.find_used([successor]):
             return say.SUCCESSOR_MISSING(successor)
         with context.begin() as connection:
-            later = outbox.current().successors(connection, kind, successor)
+            later = outbox.current().successors(connection, context.kind, successor)
         if not later:
             break
         successor = later[successor]

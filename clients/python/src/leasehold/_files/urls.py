@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable
 
 from .. import _say as say
-from .mentions import from_url
+from .encodings import from_url
 
 _URL = re.compile(r"(?:(?:[a-zA-Z][a-zA-Z0-9+.-]*:)?//([^/?#]*))?([^?#]*)")
 
@@ -21,20 +21,23 @@ def url_key(base: str, *more: str) -> Callable[[str], str | None]:
 
 class UrlKey:
     def __init__(self, given: list[str]) -> None:
-        bases = [(host, f"{path.rstrip('/')}/") for host, path in map(_parts_of, given)]
+        bases = [(host, f"{path.rstrip('/')}/") for host, path in map(_host_and_path, given)]
         if not all(path.startswith("/") for _, path in bases):
             raise ValueError(say.URL_BASE_INVALID(", ".join(given)))
-        self._bases = sorted(bases, key=lambda one: -len(one[1]))
+        self._bases = sorted(bases, key=lambda base: len(base[1]), reverse=True)  # The longest path wins.
 
     def __call__(self, value: str) -> str | None:
-        host, path = _parts_of(value)
+        host, path = _host_and_path(value)
         if not (host or path.startswith("/")):
             return value
-        ours = (start for known, start in self._bases if not (host and known) or host == known)
-        return next((path.removeprefix(start) or None for start in ours if path.startswith(start)), None)
+        for base_host, base_path in self._bases:
+            is_same_host = not host or not base_host or host == base_host
+            if is_same_host and path.startswith(base_path):
+                return path.removeprefix(base_path) or None
+        return None
 
 
-def _parts_of(url: str) -> tuple[str, str]:
+def _host_and_path(url: str) -> tuple[str, str]:
     found = _URL.match(url.strip())
     assert found
     return (found[1] or "").lower(), from_url(found[2])

@@ -26,7 +26,7 @@ from ._names import Names
 Rows = dict[Any, tuple[str | None, ...]]
 """The names in some fields, by primary key."""
 under_way = contextvars.ContextVar[tuple["Changes", ...]]("leasehold_changes", default=())
-"""Those that the outbox does not know yet, as while a deletion's receivers run."""
+"""The changes that the outbox does not know yet, as while a deletion's receivers run."""
 
 
 def install() -> None:
@@ -34,10 +34,11 @@ def install() -> None:
 
 
 class _Unconfirmed:
-    """It waits among the connection's callbacks, because Django discards those of a savepoint that rolls back."""
+    """Added keys that are not locked yet. They pose as a commit's callback, which a savepoint's rollback discards."""
 
     def __init__(self, keys: set[str]) -> None:
-        self.keys, self.since = keys, time.monotonic()
+        self.keys = keys
+        self.since = time.monotonic()
 
     def __call__(self) -> None:
         pass
@@ -60,34 +61,48 @@ class Changes:
                         self._successors[field, old] = new
 
     def send(self, alias: str, is_fixture: bool) -> None:
-        db, deletions = connections[alias], _files.outbox_of(alias)
+        db = connections[alias]
+        keys_of = {field: _Keys(field) for field in {*self.added, *self.dropped}}
         added: set[str] = set()
-        delays: dict[str, float] = {}
-        successors: dict[str, str] = {}
-        keys_of = {field: _Keys(field) for field in (*self.added, *self.dropped)}
         for field, names in self.added.items():
             added |= keys_of[field].needed_by(names)
-        for field in sorted(self.dropped, key=_files.delays.__getitem__):
+        delays: dict[str, float] = {}
+        successors: dict[str, str] = {}
+        for field in sorted(self.dropped, key=_files.delays.__getitem__):  # The longest delay wins.
             for name in self.dropped[field]:
-                if (key := keys_of[field].of(name)) and key not in added:
+                key = keys_of[field].of(name)
+                if key and key not in added:
                     delays[key] = _files.delays[field]
                     if successor := keys_of[field].of(self._successors.get((field, name))):
                         successors[key] = successor
-        if added and (delays or is_fixture or not _put_off(db, added)):
-            # The dropped keys are locked with them, or two rows that exchange their files could deadlock.
-            keys = sorted(added | delays.keys())
-            verdicts = zip(keys, outbox.current().reference(db, deletions.kind, keys), strict=True)
-            for key in (key for key, verdict in verdicts if verdict == "too_late" and key in added):
-                if not is_fixture:
-                    raise _too_late(deletions.kind, key)
-                log.error("a fixture refers to %s/%s, whose deletion has begun", deletions.kind, key)
-        for delay in sorted(set(delays.values())):
-            keys = [key for key in delays if delays[key] == delay]
-            if cleared := [key for key in keys if key not in successors]:
-                deletions.enqueue_all(db, cleared, delay=delay)
-            outbox.store_replaced(
-                db, deletions.kind, {key: successors[key] for key in keys if key in successors}, delay
-            )
+        if added:
+            _reference(db, added, dropped=set(delays), is_fixture=is_fixture)
+        _enqueue(db, delays, successors)
+
+
+def _reference(db: Any, added: set[str], dropped: set[str], is_fixture: bool) -> None:
+    """Locks the dropped keys with the added ones, or two rows that exchange their files could deadlock."""
+    if not dropped and not is_fixture and _put_off(db, added):
+        return
+    kind = _files.outbox_of(db.alias).kind
+    keys = sorted(added | dropped)
+    verdicts = dict(zip(keys, outbox.current().reference(db, kind, keys), strict=True))
+    for key in sorted(added):
+        if verdicts[key] != "too_late":
+            continue
+        if not is_fixture:
+            raise _too_late(kind, key)
+        log.error("a fixture refers to %s/%s, whose deletion has begun", kind, key)
+
+
+def _enqueue(db: Any, delays: dict[str, float], successors: dict[str, str]) -> None:
+    deletions = _files.outbox_of(db.alias)
+    for delay in sorted(set(delays.values())):
+        keys = [key for key in delays if delays[key] == delay]
+        if cleared := [key for key in keys if key not in successors]:
+            deletions.enqueue_all(db, cleared, delay=delay)
+        replaced = {key: successors[key] for key in keys if key in successors}
+        outbox.store_replaced(db, deletions.kind, replaced, delay)
 
 
 @contextlib.contextmanager
@@ -107,8 +122,10 @@ class _Keys:
 
     def __init__(self, field: Any) -> None:
         storage = _files.storage_in(field)
-        self._prefix, self._names = _files.prefix_of(storage), Names(storage)
-        self._defaults, self._is_kept = _files.defaults_of(field), _files.matcher("LEASEHOLD_FILES_KEEP")
+        self._prefix = _files.prefix_of(storage)
+        self._names = Names(storage)
+        self._defaults = _files.defaults_of(field)
+        self._is_kept = _files.matcher("LEASEHOLD_FILES_KEEP")
 
     def of(self, name: Any) -> str | None:
         return self._key(self._names.canonical(name)) if self._is_followed(name) else None
@@ -133,7 +150,7 @@ def _too_late(kind: str, key: str) -> TooLate:
 
 
 def _put_off(db: Any, keys: set[str]) -> bool:
-    """Only inside the application's own atomic(), if that will commit."""
+    """Leaves the keys to the commit if it can, which needs an atomic() of the application's that will commit."""
     if len(db.atomic_blocks) < 2 or db.atomic_blocks[0]._from_testcase or not db.commit_on_exit:
         return False
     unconfirmed = _Unconfirmed(keys)
@@ -144,7 +161,8 @@ def _put_off(db: Any, keys: set[str]) -> bool:
 
 def _exit(original: Callable[..., Any], atomic: Any, *raised: Any) -> None:
     db = transaction.get_connection(atomic.using)
-    if db.run_on_commit and len(db.atomic_blocks) == 1 and raised[0] is None and not db.needs_rollback:
+    will_commit = len(db.atomic_blocks) == 1 and raised[0] is None and not db.needs_rollback
+    if will_commit and db.run_on_commit:
         try:
             _confirm(db, [entry[1] for entry in db.run_on_commit if isinstance(entry[1], _Unconfirmed)])
         except BaseException:
@@ -155,6 +173,7 @@ def _exit(original: Callable[..., Any], atomic: Any, *raised: Any) -> None:
 
 def _confirm(db: Any, waiting: list[_Unconfirmed]) -> None:
     if waiting and not db.closed_in_transaction:
-        kind, keys = _files.outbox_of(db.alias).kind, sorted({key for one in waiting for key in one.keys})
+        kind = _files.outbox_of(db.alias).kind
+        keys = sorted({key for unconfirmed in waiting for key in unconfirmed.keys})
         if late := outbox.current().confirm(db, kind, keys, time.monotonic() - waiting[0].since):
             raise _too_late(kind, min(late))

@@ -36,16 +36,19 @@ class _Finding(NamedTuple):
 
 
 def check(**_: object) -> list[Any]:
-    found = (*_of_the_project(), *(one for field in _files.delays for one in _of_a_field(field)))
+    findings = list(_of_the_project())
+    for field in _files.delays:
+        findings += _of_a_field(field)
     return [
-        checks.CheckMessage(one.level, one.text, one.hint, one.subject, f"leasehold.{one.id}")
-        for one in found
-        if not _is_silenced(one)
+        checks.CheckMessage(found.level, found.text, hint=found.hint, obj=found.subject, id=f"leasehold.{found.id}")
+        for found in findings
+        if not _is_silenced(found)
     ]
 
 
 def _is_silenced(finding: _Finding) -> bool:
-    reasons, code = getattr(settings, "LEASEHOLD_SILENCED", {}), split(finding.text)[1]
+    reasons = getattr(settings, "LEASEHOLD_SILENCED", {})
+    code = split(finding.text)[1]
     if not isinstance(reasons, Mapping) or not all(reasons.values()):
         raise ImproperlyConfigured('LEASEHOLD_SILENCED gives a reason for each check: {"no_quarantine": "REASON"}')
     return code in reasons or f"{code} {finding.subject}" in reasons
@@ -53,7 +56,7 @@ def _is_silenced(finding: _Finding) -> bool:
 
 def _of_the_project() -> Iterator[_Finding]:
     for field in _files.all_fields():
-        if _files.is_watched(_files.storage_in(field)) and _is_users(field.model) and not _files.is_indexed(field):
+        if _files.is_watched(_files.storage_in(field)) and _belongs_to_project(field.model) and not _files.is_indexed(field):
             hint = "Add db_index=True, or give the kind bundles, which share one read among their files."
             yield _Finding("W001", field, say.COLUMN_NOT_INDEXED(), hint)
     for alias in _files.databases():
@@ -71,16 +74,17 @@ def _of_the_project() -> Iterator[_Finding]:
 
 def _of_a_field(field: Any) -> Iterator[_Finding]:
     is_picked = field.has_default() and callable(field.default)
-    if is_picked and (level := _judge("LEASEHOLD_FILES_KEEP", field.get_default)):
+    if is_picked and (level := _level_of("LEASEHOLD_FILES_KEEP", field.get_default)):
         yield _Finding("W005", field, say.DEFAULT_NOT_KEPT(), "List them in LEASEHOLD_FILES_KEEP.", level)
-    for function in () if _direct.intercepts() else filter(_calls_a_storage, _run_at_a_deletion(field.model)):
-        if level := _judge("LEASEHOLD_FILES_ROUTE", lambda: field.generate_filename(field.model(), "a.png")):
+    deletion_hooks = () if _direct.intercepts() else _run_at_a_deletion(field.model)
+    for function in filter(_calls_a_storage, deletion_hooks):
+        if level := _level_of("LEASEHOLD_FILES_ROUTE", lambda: field.generate_filename(field.model(), "a.png")):
             text = say.DELETES_AT_ONCE(f"{function.__module__}.{function.__qualname__}")
             yield _Finding("W006", field, text, "Set LEASEHOLD_FILES_INTERCEPT = True.", level)
     if _picks_its_storage(field):
         hint = "Name them: register(Model, storages=[...])."
         yield _Finding("I002", field, say.STORAGE_BY_ROW(), hint, checks.INFO)
-    deleting = {one for one in field.attr_class.__mro__ if "delete" in vars(one)}  # Django's may come first
+    deleting = {base for base in field.attr_class.__mro__ if "delete" in vars(base)}
     if deleting - {FieldFile, ImageFieldFile} and not file_deleted.has_listeners():
         hint = "Delete them in a receiver of leasehold.django.file_deleted."
         yield _Finding("W007", field, say.THUMBNAILS_STAY(), hint)
@@ -88,25 +92,32 @@ def _of_a_field(field: Any) -> Iterator[_Finding]:
 
 def _picks_its_storage(field: Any) -> bool:
     """Whether its files' class seems to choose among storages that we do not know."""
-    own = [vars(one) for one in field.attr_class.__mro__ if not one.__module__.startswith("django.")]
-    codes = (code for one in own if (code := getattr(one.get("__init__"), "__code__", None)))
-    is_set = any(one.opname == "STORE_ATTR" and one.argval == "storage" for code in codes for one in dis.Bytecode(code))
-    return (is_set or any("storage" in one for one in own)) and not isinstance(_files.storage_in(field), _files.StorageGroup)
+    if isinstance(_files.storage_in(field), _files.StorageGroup):
+        return False
+    classes = [base for base in field.attr_class.__mro__ if not base.__module__.startswith("django.")]
+    return any("storage" in vars(base) or _assigns_storage(vars(base).get("__init__")) for base in classes)
 
 
-def _judge(setting: str, find_name: Callable[[], object]) -> int:
-    """The finding's level, or 0 if the setting's patterns cover a name of this field."""
+def _assigns_storage(function: Any) -> bool:
+    code = getattr(function, "__code__", None)
+    if not code:
+        return False
+    return any(step.opname == "STORE_ATTR" and step.argval == "storage" for step in dis.Bytecode(code))
+
+
+def _level_of(setting: str, find_name: Callable[[], object]) -> int:
+    """Returns the finding's level, or 0 if the setting's patterns cover a name of this field."""
     if not getattr(settings, setting, ()):
         return int(checks.WARNING)
     try:
         name = find_name()
-    except Exception:  # the user's function needs a saved row, or a table that is not there yet
+    except Exception:  # The user's function may need a saved row, or a table that is not there yet.
         return 0
     return 0 if not name or _files.matcher(setting)(str(name)) else int(checks.INFO)
 
 
-def _is_users(model: Any) -> bool:
-    """Whether the project can give it an index."""
+def _belongs_to_project(model: Any) -> bool:
+    """Whether the project can give the model an index."""
     folders = Path(getattr(sys.modules.get(model.__module__), "__file__", None) or "").parts
     return model._meta.managed and {"site-packages", "dist-packages"}.isdisjoint(folders)
 
@@ -115,11 +126,14 @@ def _run_at_a_deletion(model: Any) -> Iterator[Any]:
     yield model.delete
     for signal in signals.pre_delete, signals.post_delete:
         receivers = signal._live_receivers(model)
-        yield from (*receivers[0], *receivers[1]) if isinstance(receivers, tuple) else receivers  # since Django 5
+        if isinstance(receivers, tuple):  # Since Django 5, the asynchronous receivers are in a second list.
+            receivers = [*receivers[0], *receivers[1]]
+        yield from receivers
 
 
 def _calls_a_storage(function: Any) -> bool:
-    names = set(_names_in(code)) if (code := getattr(inspect.unwrap(function), "__code__", None)) else set()
+    code = getattr(inspect.unwrap(function), "__code__", None)
+    names = set(_names_in(code)) if code else set()
     return any("delete" in name for name in names) and any(name.endswith("storage") for name in names)
 
 

@@ -1,10 +1,9 @@
 """The worker's side: whether any model or declared column still refers to a file."""
 
 import contextlib
-import itertools
 import os
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from django.conf import settings
@@ -17,13 +16,14 @@ from django.dispatch import Signal
 from .._deleter import Deleter
 from .._files.columns import Column, Columns, Use
 from .._files.scope import Scope
+from .._files.spool import pages
 from .._files.store import Store
 from . import _direct, _files, _static
 from ._names import Names
 from ._storages import Archived, Storages, locate
 
 _STRICT_SETTINGS = "LEASEHOLD_FILES_COLUMNS", "LEASEHOLD_FILES_IGNORE", "LEASEHOLD_FILES_ROUTE"
-_USES_AT_ONCE = 1000
+_VALUES_PER_PAGE = 1000
 
 file_deleted = Signal()
 """The worker sends it after each deletion, at least once, with `storage` and `name`."""
@@ -32,7 +32,7 @@ file_deleted = Signal()
 def deleter(database: str = DEFAULT_DB_ALIAS) -> Deleter:
     """The handler that `manage.py delete_files` runs, for the test kit or a worker of your own."""
     return Deleter(
-        _References(),
+        _ModelColumns(),
         Storages(),
         database=database,
         permanent=(_files.BadKey, SuspiciousFileOperation, Archived),
@@ -45,17 +45,18 @@ def _announce(key: str) -> None:
     storage, name = locate(key)
     token = _direct.announced.set(name)
     try:
-        for one in _files.members_of(storage):
-            file_deleted.send(None, storage=one, name=name)
+        for member in _files.members_of(storage):
+            file_deleted.send(None, storage=member, name=name)
     finally:
         _direct.announced.reset(token)
 
 
-class _References(Columns):
-    """A declared column's names count for every storage."""
+class _ModelColumns(Columns):
+    """The columns of all FileFields, and the declared columns. A declared column's names count for every storage."""
 
     def __init__(self) -> None:
-        keep, ignore = getattr(settings, "LEASEHOLD_FILES_KEEP", ()), getattr(settings, "LEASEHOLD_FILES_IGNORE", ())
+        keep = getattr(settings, "LEASEHOLD_FILES_KEEP", ())
+        ignore = getattr(settings, "LEASEHOLD_FILES_IGNORE", ())
         super().__init__(*getattr(settings, "LEASEHOLD_FILES_COLUMNS", ()), keep=keep, ignore=ignore)
         has_quarantine = getattr(settings, "LEASEHOLD_FILES_QUARANTINE", None) is not None
         is_strict = has_quarantine or any(getattr(settings, name, None) for name in _STRICT_SETTINGS)
@@ -65,17 +66,15 @@ class _References(Columns):
         used: dict[str, str] = {}
         for storage, keys_by_name in _by_storage(keys):
             found = super()._named_in_code(list(keys_by_name))
-            for field in (field for field in _files.all_fields() if _files.overlap(_files.storage_in(field), storage)):
-                defaults = _files.defaults_of(field) | {str(field.get_default())}
-                defaults |= set(map(Names(_files.storage_in(field)).canonical, defaults))
-                found |= dict.fromkeys(
-                    _files.names_in(storage, _files.storage_in(field), defaults), f"the default of {field}"
-                )
+            for field in _files.all_fields():
+                if _files.overlap(_files.storage_in(field), storage):
+                    found |= dict.fromkeys(_defaults_in(storage, field), f"the default of {field}")
             used |= {key: found[name] for name, key in keys_by_name.items() if name in found}
         return used
 
     def _named_in_columns(self, db: Any, keys: list[str]) -> dict[str, str]:
-        used, fields = dict[str, str](), _columns(db.alias)
+        used: dict[str, str] = {}
+        fields = _fields_with_databases(db.alias)
         for storage, keys_by_name in _by_storage(keys):
             found = super()._named_in_columns(db, list(keys_by_name))
             for field, alias in fields:
@@ -88,61 +87,94 @@ class _References(Columns):
         """A declared column does not tell its storage, so with several its names are only possible keys of each."""
         watched = _files.watched()
         for use in super()._uses(db):
-            if use.sort in ("text", "foreign", "unchecked"):
+            if use.type in ("text", "foreign", "unchecked"):
                 yield use
             else:
-                sort = use.sort if len(watched) == 1 else "possible key"
-                yield from (Use(sort, _files.key_of(prefix, use.value), use.place) for prefix in watched)
-        for field, alias in _columns(db.alias):
+                use_type = use.type if len(watched) == 1 else "possible key"
+                yield from (Use(use_type, _files.key_of(prefix, use.value), use.column) for prefix in watched)
+        for field, alias in _fields_with_databases(db.alias):
             storage = _files.storage_in(field)
-            if near := {prefix: one for prefix, one in watched.items() if _files.overlap(storage, one)}:
+            if overlapping := _watched_overlapping(storage):
                 uses = _column_of(field)._uses(connections[alias], self._scope)
-                while some := list(itertools.islice(uses, _USES_AT_ONCE)):
-                    yield from _as_keys(some, storage, near)
+                for page in pages(uses, _VALUES_PER_PAGE):
+                    yield from _as_keys(page, storage, overlapping)
 
     def _spellings(self, db: Any, store: Store) -> Iterator[tuple[str, str]]:
         """A field's name is read by the field's own storage, and may mean a file of another that overlaps it."""
         watched = _files.watched()
         for column in self._columns:
-            for name in column._unusual(db, self._scope, store._spelling()):
+            for name in column._unusual_names(db, self._scope, store._spelling()):
                 keys = (_files.key_of(prefix, name) for prefix in watched)
                 yield from ((key, store.canonical_key(key)) for key in keys)
-        for field, alias in _columns(db.alias):
-            storage = _files.storage_in(field)
-            near = {prefix: other for prefix, other in watched.items() if _files.overlap(storage, other)}
-            names, own = Names(storage), f"{field.model._meta.label_lower}.{field.name}:"
-            found = _column_of(field)._unusual(connections[alias], self._scope, names.spelling) if near else iter(())
-            while some := list(itertools.islice(found, _USES_AT_ONCE)):
-                files = {name: file for name in some if (file := names.canonical(name)) != name}
-                for prefix, other in near.items():
-                    theirs = {ours: name for name, ours in _files.names_in(other, storage, files.values()).items()}
-                    for name in (name for name in files if files[name] in theirs):
-                        yield _files.key_of(own, name), _files.key_of(prefix, theirs[files[name]])
+        for field, alias in _fields_with_databases(db.alias):
+            yield from self._spellings_of_field(field, alias)
+
+    def _spellings_of_field(self, field: Any, alias: str) -> Iterator[tuple[str, str]]:
+        storage = _files.storage_in(field)
+        overlapping = _watched_overlapping(storage)
+        if not overlapping:
+            return
+        names = Names(storage)
+        own_prefix = _files.prefix_of_field(field)
+        unusual = _column_of(field)._unusual_names(connections[alias], self._scope, names.spelling)
+        for page in pages(unusual, _VALUES_PER_PAGE):
+            files = {name: names.canonical(name) for name in page}
+            for prefix, other in overlapping.items():
+                translated = _translate(files.values(), storage, other)
+                for name, file in files.items():
+                    if file != name and file in translated:
+                        yield _files.key_of(own_prefix, name), _files.key_of(prefix, translated[file])
 
     def _labels(self, db: Any) -> set[str]:
-        fields = (field for field, alias in _columns(db.alias) if alias == db.alias)
+        fields = (field for field, alias in _fields_with_databases(db.alias) if alias == db.alias)
         return super()._labels(db) | Columns(*map(_column_of, fields))._labels(db)
 
     def _sample(self, db: Any, prefix: str) -> Iterator[str]:
         storage = _files.watched().get(prefix)
-        for field, alias in _columns(db.alias):
+        for field, alias in _fields_with_databases(db.alias):
             if field in _files.delays and _files.is_same(_files.storage_in(field), storage):
                 names = _column_of(field)._sample(connections[alias], self._scope)
                 yield from (_files.key_of(prefix, name) for name in names)
 
     def _upload_folders(self) -> set[str]:
-        paths = (field.upload_to for field in _files.delays if not callable(field.upload_to))
-        return {
-            f"{folder}/" for path in paths if (folder := f"{path}/".partition("%")[0].rpartition("/")[0].strip("/"))
-        }
+        folders = set()
+        for field in _files.delays:
+            if callable(field.upload_to):
+                continue
+            before_date = f"{field.upload_to}/".partition("%")[0]
+            if folder := before_date.rpartition("/")[0].strip("/"):
+                folders.add(f"{folder}/")
+        return folders
 
     def _static_files(self) -> Callable[[str], bool]:
         tests = {prefix: _static.files_in(storage) for prefix, storage in _files.watched().items()}
-        return lambda key: tests["".join(key.partition(":")[:2])](_files.split(key)[1])
+
+        def is_static(key: str) -> bool:
+            label, name = _files.split(key)
+            return tests[f"{label}:"](name)
+
+        return is_static
+
+
+def _defaults_in(storage: Any, field: Any) -> Iterable[str]:
+    """Returns the names that the field's default files have in this storage."""
+    own_storage = _files.storage_in(field)
+    defaults = _files.defaults_of(field) | {str(field.get_default())}
+    defaults |= set(map(Names(own_storage).canonical, defaults))
+    return _files.names_in(storage, own_storage, defaults)
+
+
+def _watched_overlapping(storage: Any) -> dict[str, Any]:
+    return {prefix: other for prefix, other in _files.watched().items() if _files.overlap(storage, other)}
+
+
+def _translate(names: Iterable[str], storage: Any, other: Any) -> dict[str, str]:
+    """Maps names in one storage to the names that the same files have in the other."""
+    return {ours: theirs for theirs, ours in _files.names_in(other, storage, names).items()}
 
 
 def _by_storage(keys: list[str]) -> Iterator[tuple[Any, dict[str, str]]]:
-    """Each storage, with its keys by name."""
+    """Yields each storage with its keys, by the names of their files."""
     by_label: dict[str, dict[str, str]] = defaultdict(dict)
     for key in keys:
         label, name = _files.split(key)
@@ -150,15 +182,15 @@ def _by_storage(keys: list[str]) -> Iterator[tuple[Any, dict[str, str]]]:
     for label, keys_by_name in by_label.items():
         try:
             storage = _files.storage_of(label)
-        except _files.BadKey:  # which the deletion reports for these keys alone
+        except _files.BadKey:  # The deletion reports this later, and fails only these keys.
             continue
         yield storage, keys_by_name
 
 
 def _as_keys(uses: list[Use], storage: Any, watched: dict[str, Any]) -> Iterator[Use]:
-    """The names in a field of this storage, as the keys of each watched storage that may have their files."""
-    yield from (use for use in uses if use.sort == "unchecked")
-    rows = [use for use in uses if use.sort != "unchecked"]
+    """Turns the names in a field of this storage into keys of each watched storage that may have their files."""
+    yield from (use for use in uses if use.type == "unchecked")
+    rows = [use for use in uses if use.type != "unchecked"]
     if not all(_files.is_same(storage, other) for other in watched.values()):
         names = Names(storage)
         rows = [
@@ -167,20 +199,24 @@ def _as_keys(uses: list[Use], storage: Any, watched: dict[str, Any]) -> Iterator
         ]
     for prefix, other in watched.items():
         is_same = _files.is_same(storage, other)
-        theirs = {ours: name for name, ours in _files.names_in(other, storage, (use.value for use in rows)).items()}
-        for use in (use for use in rows if use.value in theirs):
-            yield Use("key" if is_same else "possible key", _files.key_of(prefix, theirs[use.value]), use.place)
+        translated = _translate((use.value for use in rows), storage, other)
+        for use in rows:
+            if use.value in translated:
+                key = _files.key_of(prefix, translated[use.value])
+                yield Use("key" if is_same else "possible key", key, use.column)
 
 
 def _column_of(field: Any) -> Column:
-    column = Column("table.column")  # the real names may have dots
+    column = Column("table.column")  # The real names are set below, because they may have dots.
     schema, column._table = split_identifier(field.model._meta.db_table.replace("`", '"'))
-    column._schema, column._column, column._name = schema or None, field.column, f"{column._table}.{field.column}"
+    column._schema = schema or None
+    column._column = field.column
+    column._name = f"{column._table}.{field.column}"
     return column
 
 
-def _columns(own: str) -> list[tuple[Any, str]]:
-    """Each FileField, with each database that has its table.
+def _fields_with_databases(own: str) -> list[tuple[Any, str]]:
+    """Lists each FileField with each database that has its table.
 
     A model's own database is read even if the table seems to be missing: after a migration that this process does not
     know, the check must fail instead of finding nothing.
@@ -191,7 +227,7 @@ def _columns(own: str) -> list[tuple[Any, str]]:
         if alias == router.db_for_write(model) and model._meta.can_migrate(alias):
             return True
         options = connections[alias].settings_dict
-        if not options["NAME"] or options["TEST"]["MIRROR"]:  # a replica's rows are outdated, and not its own
+        if not options["NAME"] or options["TEST"]["MIRROR"]:  # A replica has only outdated copies of rows.
             return False
         if alias not in (own, router.db_for_write(model)) and not router.allow_migrate_model(alias, model):
             return False

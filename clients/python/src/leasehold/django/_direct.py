@@ -12,8 +12,8 @@ from django.db import DatabaseError, connections, router, transaction
 
 from .. import _say as say
 from .._db import outbox
-from .._files import columns
 from .._files.catalog import TableColumn
+from .._files.column_reader import ColumnReader
 from .._frameworks import hooks
 from .._link.kafka import log
 from . import _changes, _files
@@ -28,12 +28,12 @@ _told: set[int] = set()
 
 
 def watch_deletions() -> None:
-    """A library may make a storage of its own, with a base class of the field's."""
+    """Wraps each storage's base classes too, because a library may make a storage of its own from one of them."""
     for field in _files.delays:
         for storage in _files.members_of(_files.storage_in(field)):
             try:
                 classes = type(_files.unwrapped(storage)).__mro__
-            except Exception as error:  # a command that needs no file may run without the storage's settings
+            except Exception as error:  # A command that needs no file may run without the storage's settings.
                 log.warning("direct deletions of %s are not noticed, because its storage fails: %r", field, error)
                 continue
             for storage_class in classes:
@@ -42,7 +42,7 @@ def watch_deletions() -> None:
 
 @contextlib.contextmanager
 def directly() -> Iterator[None]:
-    """Meanwhile storage.delete() deletes."""
+    """Within this block, storage.delete() really deletes."""
     token = _is_direct.set(True)
     try:
         yield
@@ -72,12 +72,13 @@ def _call_directly(original: Callable[..., Any], /, *arguments: Any, **options: 
 
 def _delete(original: Callable[..., Any], storage: Any, /, *arguments: Any, **options: Any) -> Any:
     name = arguments[0] if arguments else options.get("name")
-    if name and name != announced.get() and not _is_direct.get() and _is_put_off(storage, str(name)):
+    if name and name != announced.get() and not _is_direct.get() and _intercept(storage, str(name)):
         return None
     return _call_directly(original, storage, *arguments, **options)
 
 
-def _is_put_off(storage: Any, name: str) -> bool:
+def _intercept(storage: Any, name: str) -> bool:
+    """Queues or reports the deletion of a registered field's file. Returns whether the file must stay for now."""
     fields = [field for field in _files.delays if _uses(field, storage) and _files.has_outbox(_database_of(field))]
     fields.sort(key=_files.delays.__getitem__, reverse=True)
     if fields and _files.matcher("LEASEHOLD_FILES_ROUTE")(name):
@@ -88,7 +89,7 @@ def _is_put_off(storage: Any, name: str) -> bool:
         return False
     try:
         owner = off_the_loop(lambda: _owner_of(name, fields))
-    except (AssertionError, RuntimeError) as refusal:  # of Django's and pytest's tests that may not use the database
+    except (AssertionError, RuntimeError) as refusal:  # Django and pytest raise these in a test without a database.
         log.info("the database was not asked about %s: %s", name, refusal)
         return False
     except Exception as error:
@@ -105,7 +106,7 @@ def _is_put_off(storage: Any, name: str) -> bool:
 
 
 def _owner_of(name: str, fields: list[Any]) -> Any:
-    """The field that has the file, or has dropped it. A mere warning is not worth the reading of a whole table."""
+    """Finds the field that has the file, or has dropped it. For a mere warning, it reads only indexed columns."""
     for field in fields:
         if name in _files.defaults_of(field) or _is_being_dropped(field, name):
             return field
@@ -113,7 +114,7 @@ def _owner_of(name: str, fields: list[Any]) -> Any:
         own = [field for field in fields if _database_of(field) == alias]
         if connections[alias].needs_rollback:
             raise DatabaseError("its transaction has failed")
-        with transaction.atomic(using=alias):  # a failed question must not end the caller's transaction
+        with transaction.atomic(using=alias):  # A failed query must not end the caller's transaction.
             for field in {_files.prefix_of(_files.storage_in(field)): field for field in own}.values():
                 if _is_queued(field, name):
                     return field
@@ -147,9 +148,11 @@ def _is_replaced(field: Any, name: str) -> bool:
 
 
 def _is_named(field: Any, name: str) -> bool:
-    db, names = connections[_database_of(field)], {name, _canonical(field, name)}
+    db = connections[_database_of(field)]
+    names = {name, _canonical(field, name)}
     table, column = map(db.ops.quote_name, (field.model._meta.db_table, field.column))
-    return not names.isdisjoint(columns._matches(db, TableColumn(str(field), table, column, None, True), sorted(names)))
+    reader = ColumnReader(db, TableColumn(str(field), table, column))
+    return not names.isdisjoint(reader.values_equal_to(sorted(names)))
 
 
 def _canonical(field: Any, name: str) -> str:

@@ -9,7 +9,7 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Mapping
 from fnmatch import fnmatchcase
-from typing import Any
+from typing import Any, NamedTuple
 from urllib.parse import quote, unquote
 
 from django.apps import apps
@@ -30,7 +30,7 @@ _ESCAPED = re.compile("[%\x00-\x1f\x7f-\x9f]")
 delays: dict[Any, float] = {}
 """Each registered field, with the seconds for which its files outlive their last reference."""
 picked: dict[Any, list[Any]] = {}
-"""The further storages that `register` was told of."""
+"""For each field that picks its storage by row, the further storages that `register` got."""
 _installed: set[tuple[object, ...]] = set()
 _migrating = threading.Event()
 
@@ -39,17 +39,27 @@ class BadKey(LookupError):
     """A key names a field that was renamed or removed, or was not made by `key_of`."""
 
 
+class Root(NamedTuple):
+    """Where a storage has its files."""
+
+    bucket: str
+    path: str
+
+
 class StorageGroup:
     """The storages among which a field picks by row. A key does not tell which has the file, so the worker looks."""
 
     def __init__(self, members: list[Any]) -> None:
-        self.members = [one for at, one in enumerate(members) if not any(is_same(one, it) for it in members[:at])]
+        self.members: list[Any] = []
+        for storage in members:
+            if not any(is_same(storage, member) for member in self.members):
+                self.members.append(storage)
 
 
 def storage_in(field: Any) -> Any:
-    """django-filer's field has its storages in a dictionary."""
+    """Returns the field's storage, or its group of storages. django-filer's field has them in a dictionary."""
     own = getattr(field, "storages", None)
-    members = [one for one in own.values() if isinstance(one, Storage)] if isinstance(own, Mapping) else []
+    members = [storage for storage in own.values() if isinstance(storage, Storage)] if isinstance(own, Mapping) else []
     if members or field in picked:
         return StorageGroup([*(members or [field.storage]), *picked.get(field, ())])
     return field.storage
@@ -94,58 +104,59 @@ def end_migrations(**_: object) -> None:
 
 @functools.lru_cache
 def _tell_of_no_outbox(alias: str, is_migrating: bool, _minute: float) -> None:
-    """An older migration is expected to lack it. Anywhere else it is a fault, but no reason to fail a user's save."""
+    """Logs once a minute. Outside a migration, a missing outbox is a fault, but no reason to fail a user's save."""
     text = "the database %s has no outbox, so files that are dropped now stay: run leasectl apply, and then "
     log.log(logging.INFO if is_migrating else logging.ERROR, text + "report_files", alias)
 
 
 def databases() -> list[str]:
-    """Those to which the routers send the registered models."""
+    """Lists the databases to which the routers send the registered models."""
     return sorted({router.db_for_write(field.model) for field in delays})
 
 
 def all_fields() -> list[Any]:
-    """Of every installed model, registered or not."""
+    """Lists the FileFields of every installed model, registered or not."""
     fields = (field for model in apps.get_models() for field in model._meta.local_concrete_fields)
     return [field for field in fields if isinstance(field, models.FileField)]
 
 
 def is_indexed(field: Any) -> bool:
     meta = field.model._meta
-    lists = [one.fields for one in [*meta.indexes, *meta.total_unique_constraints] if not one.condition]
+    lists = [index.fields for index in [*meta.indexes, *meta.total_unique_constraints] if not index.condition]
     firsts = {names[0].lstrip("-") for names in [*lists, *meta.unique_together] if names}
     return bool(field.db_index or field.unique or field.name in firsts)
 
 
-def root_of(storage: Any) -> tuple[str, str] | None:
-    """Its bucket, or "" for the file system, and the prefix of its files there. None if it does not tell."""
+def root_of(storage: Any) -> Root | None:
+    """Returns the storage's bucket, or "" for the file system, and its prefix there. None means unknown."""
     if isinstance(storage, FileSystemStorage):
-        return "", os.path.join(os.path.realpath(storage.location), "")
+        return Root("", os.path.join(os.path.realpath(storage.location), ""))
     if bucket := getattr(storage, "bucket_name", None) or getattr(storage, "azure_container", None):
-        return bucket, f"{getattr(storage, 'location', '').strip('/')}/".lstrip("/")
+        return Root(bucket, f"{getattr(storage, 'location', '').strip('/')}/".lstrip("/"))
     return None
 
 
 def names_in(other: Any, storage: Any, names: Iterable[str]) -> dict[str, str]:
     """Maps what the other storage would call these files to their names. If in doubt, the two are the same."""
     if isinstance(storage, StorageGroup) or isinstance(other, StorageGroup):
-        names, pairs = list(names), itertools.product(members_of(other), members_of(storage))
+        names = list(names)
+        pairs = itertools.product(members_of(other), members_of(storage))
         return {theirs: ours for pair in pairs for theirs, ours in names_in(*pair, names).items()}
     ours, theirs = root_of(storage), root_of(other)
     if ours is None or theirs is None:
         return {name: name for name in names}
-    paths = {ours[1] + name: name for name in names if ours[0] == theirs[0]}
-    return {path.removeprefix(theirs[1]): name for path, name in paths.items() if path.startswith(theirs[1])}
+    paths = {ours.path + name: name for name in names if ours.bucket == theirs.bucket}
+    return {path.removeprefix(theirs.path): name for path, name in paths.items() if path.startswith(theirs.path)}
 
 
-def overlap(one: Any, other: Any) -> bool:
+def overlap(storage: Any, other: Any) -> bool:
     """Whether a file may be in both storages."""
-    if isinstance(one, StorageGroup) or isinstance(other, StorageGroup):
-        return any(itertools.starmap(overlap, itertools.product(members_of(one), members_of(other))))
-    ours, theirs = root_of(one), root_of(other)
+    if isinstance(storage, StorageGroup) or isinstance(other, StorageGroup):
+        return any(itertools.starmap(overlap, itertools.product(members_of(storage), members_of(other))))
+    ours, theirs = root_of(storage), root_of(other)
     if ours is None or theirs is None:
         return True
-    return ours[0] == theirs[0] and (ours[1].startswith(theirs[1]) or theirs[1].startswith(ours[1]))
+    return ours.bucket == theirs.bucket and (ours.path.startswith(theirs.path) or theirs.path.startswith(ours.path))
 
 
 def unwrapped(storage: Any) -> Any:
@@ -156,15 +167,15 @@ def unwrapped(storage: Any) -> Any:
     return storage
 
 
-def is_same(one: Any, other: Any) -> bool:
-    """Only if that is certain, because a file is deleted through whichever of them its key names."""
-    if isinstance(one, StorageGroup) or isinstance(other, StorageGroup):
-        ours, theirs = members_of(one), members_of(other)
+def is_same(storage: Any, other: Any) -> bool:
+    """Whether two storages certainly have the same files. A file may then be deleted through either of them."""
+    if isinstance(storage, StorageGroup) or isinstance(other, StorageGroup):
+        ours, theirs = members_of(storage), members_of(other)
         return len(ours) == len(theirs) and all(map(is_same, ours, theirs))
-    if unwrapped(one) is unwrapped(other):
+    if unwrapped(storage) is unwrapped(other):
         return True
-    accounts = {(getattr(each, "endpoint_url", None), getattr(each, "account_name", None)) for each in (one, other)}
-    return len(accounts) == 1 and root_of(one) is not None and root_of(one) == root_of(other)
+    accounts = {(getattr(each, "endpoint_url", None), getattr(each, "account_name", None)) for each in (storage, other)}
+    return len(accounts) == 1 and root_of(storage) is not None and root_of(storage) == root_of(other)
 
 
 def is_watched(storage: Any) -> bool:
@@ -172,10 +183,14 @@ def is_watched(storage: Any) -> bool:
 
 
 def prefix_of(storage: Any) -> str:
-    """What the keys of a watched storage begin with: `default`, or the first registered field that has the storage."""
+    """Returns the prefix of a watched storage's keys: `default`, or the first registered field with the storage."""
     if is_same(storage, default_storage):
         return "default:"
-    return min(f"{one.model._meta.label_lower}.{one.name}:" for one in delays if is_same(storage, storage_in(one)))
+    return min(prefix_of_field(field) for field in delays if is_same(storage, storage_in(field)))
+
+
+def prefix_of_field(field: Any) -> str:
+    return f"{field.model._meta.label_lower}.{field.name}:"
 
 
 def watched() -> dict[str, Any]:
@@ -184,14 +199,17 @@ def watched() -> dict[str, Any]:
 
 
 def matcher(setting: str) -> Callable[[str], bool]:
-    """Whether a name matches one of the setting's patterns."""
+    """Returns a test of whether a name matches one of the setting's patterns."""
     patterns = getattr(settings, setting, ())
-    return lambda name: any(fnmatchcase(name, one) for one in ([patterns] if isinstance(patterns, str) else patterns))
+    if isinstance(patterns, str):
+        patterns = [patterns]
+    return lambda name: any(fnmatchcase(name, pattern) for pattern in patterns)
 
 
 def defaults_of(field: Any) -> set[str]:
-    """The constant ones."""
-    defaults = field.default, getattr(getattr(field, "db_default", None), "value", getattr(field, "db_default", None))
+    """Returns the field's constant defaults, in Python and in the database."""
+    db_default = getattr(field, "db_default", None)
+    defaults = field.default, getattr(db_default, "value", db_default)
     return {default for default in defaults if isinstance(default, str)}
 
 
@@ -200,7 +218,7 @@ def key_of(prefix: str, name: str) -> str:
 
 
 def split(key: str) -> tuple[str, str]:
-    """The storage's label and the file's name."""
+    """Returns the storage's label and the file's name."""
     label, _, name = key.partition(":")
     return label, unquote(name) if "%" in name else name
 

@@ -13,7 +13,7 @@ from .._files.folder import FolderStore
 from .._files.store import Spelling
 from . import _files
 
-_PROBE = " Aa/Bb \u00e9e\u0301%41+?#.Cc "  # a storage that leaves this alone is taken to tidy only paths
+_PROBE = " Aa/Bb \u00e9e\u0301%41+?#.Cc "  # A storage that leaves this name alone is taken to tidy only paths.
 _BASE = "a"
 
 
@@ -38,7 +38,7 @@ class Names:
         return keys.pop() if len(keys) == 1 else tidy
 
     def needed_by(self, name: str) -> set[str]:
-        """With the name itself, under which an earlier release may have queued the file."""
+        """Returns the files that the name needs, and the name itself, which an earlier release may have queued."""
         key = self.canonical(name)
         return {name, key}.union(*(folder._targets_of(key) for folder in self._folders))
 
@@ -57,7 +57,7 @@ class Names:
 
 
 def _locator_of(storage: Any) -> Callable[[str], str] | None:
-    """The function with which the storage turns a name into a path or an object's key."""
+    """Returns the function with which the storage turns a name into a path or an object's key."""
     if hasattr(storage, "_get_valid_path"):
         return lambda name: str(storage._get_valid_path(name))
     if hasattr(storage, "_normalize_name"):
@@ -68,6 +68,6 @@ def _locator_of(storage: Any) -> Callable[[str], str] | None:
 
 
 def _cleaned(name: str) -> str:
-    """What django-storages does first with each name."""
+    """Cleans a name as django-storages does before it uses the name."""
     cleaned = posixpath.normpath(name).replace("\\", "/")
     return f"{cleaned}/" if name.endswith("/") else cleaned

@@ -14,13 +14,14 @@ from django.core.exceptions import ImproperlyConfigured
 
 from . import _files
 
-_MADE_FROM = re.compile(r"\.[0-9a-f]{12}(?=\.|$)|\.(gz|br)$")  # by a manifest's storage, or by a compressor
+_SUFFIX = re.compile(r"\.[0-9a-f]{12}(?=\.|$)|\.(gz|br)$")  # A manifest's storage or a compressor adds these.
 
 
 def files_in(storage: Any) -> Callable[[str], bool]:
-    """They may have a folder there, or lie among the uploads. A deployment may also copy them to STATIC_URL."""
+    """Returns a test for static files. They may be in their own folder, in STATIC_URL's, or among the uploads."""
     url = urlsplit(str(settings.STATIC_URL or "")).path.strip("/")
-    folders, names = {f"{url}/", f"{url.rpartition('/')[2]}/"} - {"/"}, set[str]()
+    folders = {f"{url}/", f"{url.rpartition('/')[2]}/"} - {"/"}
+    names: set[str] = set()
     for bucket, root in filter(None, map(_files.root_of, _files.members_of(storage))):
         for path in (path for other, path in _static_roots() if other == bucket):
             if path == root:
@@ -28,17 +29,21 @@ def files_in(storage: Any) -> Callable[[str], bool]:
             elif path.startswith(root):
                 folders.add(path.removeprefix(root))
     starts = tuple(folders)
-    return lambda name: (
-        name.startswith(starts) or (bool(names) and (name in names or _MADE_FROM.sub("", name) in names))
-    )
+
+    def is_static(name: str) -> bool:
+        if name.startswith(starts):
+            return True
+        return bool(names) and (name in names or _SUFFIX.sub("", name) in names)
+
+    return is_static
 
 
 def _static_roots() -> list[tuple[str, str]]:
-    sources = (one[1] if isinstance(one, tuple | list) else one for one in settings.STATICFILES_DIRS)
-    roots = [("", os.path.join(os.path.realpath(one), "")) for one in (settings.STATIC_ROOT, *sources) if one]
+    sources = (folder[1] if isinstance(folder, tuple | list) else folder for folder in settings.STATICFILES_DIRS)
+    roots = [("", os.path.join(os.path.realpath(folder), "")) for folder in (settings.STATIC_ROOT, *sources) if folder]
     try:
         storage = _files.unwrapped(staticfiles_storage)
-    except (ImproperlyConfigured, LookupError):  # the project has no static files
+    except (ImproperlyConfigured, LookupError):  # The project has no static files.
         return roots
     is_unset = hasattr(storage, "base_location") and not storage.base_location
     return roots if is_unset else [*roots, *filter(None, [_files.root_of(storage)])]

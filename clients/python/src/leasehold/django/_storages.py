@@ -1,6 +1,5 @@
 """The storages of the registered fields, as one Store whose keys are those of the outbox."""
 
-import functools
 import os
 from collections.abc import Callable, Iterator
 from typing import Any, TypeVar
@@ -9,12 +8,13 @@ from django.core.files.storage import FileSystemStorage
 
 from .. import _say as say
 from .._errors import LeaseError
-from .._files.store import Listed, Skip, Spelling, Store
+from .._files.store import Listed, OnUnreadable, Spelling, Store
 from . import _direct, _files
 from ._backends import store_of
 from ._names import Names
 
 T = TypeVar("T")
+_ARCHIVED_CODES = ("InvalidObjectState", "ObjectNotInActiveTierError", "BlobArchived")
 
 
 class Archived(LeaseError):
@@ -23,7 +23,7 @@ class Archived(LeaseError):
 
 class Storages(Store):
     def __init__(self) -> None:
-        self._made: dict[tuple[object, ...], Any] = {}
+        self._cache: dict[tuple[object, ...], Any] = {}
 
     def delete(self, key: str) -> None:
         store, name = self._find(key)
@@ -40,9 +40,7 @@ class Storages(Store):
             with _direct.directly():
                 store.move(name, locate(target)[1])
         except Exception as error:
-            answer = getattr(error, "response", None)
-            code = answer.get("Error", {}).get("Code") if isinstance(answer, dict) else getattr(error, "error_code", "")
-            if code in ("InvalidObjectState", "ObjectNotInActiveTierError", "BlobArchived"):
+            if _code_of(error) in _ARCHIVED_CODES:
                 raise Archived(say.FILE_ARCHIVED(name)) from error
             raise
 
@@ -59,9 +57,9 @@ class Storages(Store):
     def canonical_key(self, name: str) -> str:
         try:
             storage, spelled = locate(name)
-        except _files.BadKey:  # which the deletion reports
+        except _files.BadKey:  # The deletion reports this later.
             return name
-        return _files.key_of(self._prefix_of(name), self._of(storage, Names).canonical(spelled))
+        return _files.key_of(self._prefix_of(name), self._cached(storage, Names).canonical(spelled))
 
     def stored_versions(self, prefix: str) -> Iterator[tuple[str, str]]:
         store, name = self._find(prefix)
@@ -88,37 +86,37 @@ class Storages(Store):
         store, name = self._find(key)
         return store._may_be_one_file(name, self._name_of(other))
 
-    def _former_place(self, key: str) -> str | None:
+    def _legacy_place(self, key: str) -> str | None:
         storage, name = locate(key)
         is_azure = any(hasattr(member, "azure_container") for member in _files.members_of(storage))
-        place = store_of(storage)._former_place(name) if is_azure else None
+        place = store_of(storage)._legacy_place(name) if is_azure else None
         return place and _files.key_of(self._prefix_of(key), place)
 
-    def _readable(self, folder: str, skip: Skip) -> Iterator[Listed]:
-        """A storage that is a folder of another lists its own files, and one that several fields have lists once."""
-        watched = sorted(_files.watched().items(), key=lambda pair: isinstance(pair[1], _files.StorageGroup))
-        parts = [(prefix, one) for prefix, storage in watched for one in _files.members_of(storage)]
-        roots = list(filter(None, (_files.root_of(one) for _, one in parts)))
-        for at, (prefix, storage) in enumerate(parts):
-            bucket, root = _files.root_of(storage) or (None, "")
-            inner = tuple(path for other, path in roots if other == bucket and path != root and path.startswith(root))
+    def _readable(self, folder: str, on_unreadable: OnUnreadable) -> Iterator[Listed]:
+        """A storage that is a folder of another lists its own files. One that several fields share is listed once."""
+        groups_last = sorted(_files.watched().items(), key=lambda pair: isinstance(pair[1], _files.StorageGroup))
+        members = [(prefix, member) for prefix, storage in groups_last for member in _files.members_of(storage)]
+        storages = [storage for _, storage in members]
+        for index, (prefix, storage) in enumerate(members):
             store = store_of(storage)
-            is_unused = len(parts) > 1 and store._is_blank("")
-            if is_unused or any(_files.is_same(storage, other) for _, other in parts[:at]):
+            has_no_files = len(members) > 1 and store._is_blank("")
+            if has_no_files or any(_files.is_same(storage, earlier) for earlier in storages[:index]):
                 continue
-            for name, size, changed in store._readable(folder, functools.partial(_skip, skip, prefix)):
-                if not (root + name).startswith(inner):
+            inner_folders = _inner_folders(storage, storages)
+            for name, size, changed in store._readable(folder, _with_prefix(prefix, on_unreadable)):
+                if not name.startswith(inner_folders):
                     yield _files.key_of(prefix, name), size, changed
 
     def _under(self, folder: str) -> Iterator[Listed]:
-        (store, name), prefix = self._find(folder), self._prefix_of(folder)
-        return ((_files.key_of(prefix, one), size, changed) for one, size, changed in store.objects(name))
+        store, name = self._find(folder)
+        prefix = self._prefix_of(folder)
+        return ((_files.key_of(prefix, key), size, changed) for key, size, changed in store.objects(name))
 
     def _prefixes(self) -> list[str]:
         return sorted(_files.watched())
 
     def _prefix_of(self, key: str) -> str:
-        return "".join(key.partition(":")[:2]) if ":" in key else ""
+        return key[: key.find(":") + 1]
 
     def _name_of(self, key: str) -> str:
         return _files.split(key)[1]
@@ -126,7 +124,7 @@ class Storages(Store):
     def _volume(self, prefix: str) -> object:
         try:
             return self._find(prefix)[0]._volume("")
-        except _files.BadKey:  # which the deletion reports
+        except _files.BadKey:  # The deletion reports this later.
             return None
 
     def _is_blank(self, prefix: str) -> bool:
@@ -134,46 +132,66 @@ class Storages(Store):
 
     def _find(self, key: str) -> tuple[Store, str]:
         storage, name = locate(key)
-        return self._of(storage, store_of), name
+        return self._cached(storage, store_of), name
 
-    def _of(self, storage: Any, make: Callable[[Any], T]) -> T:
+    def _cached(self, storage: Any, make: Callable[[Any], T]) -> T:
         """Reuses what was made for a folder, where making it would take as long as the move of a file."""
         storage = _files.unwrapped(storage)
         if not isinstance(storage, FileSystemStorage):
             return make(storage)
-        if (key := (make, id(storage), storage.location)) not in self._made:
-            self._made[key] = make(storage)
-        made: T = self._made[key]
+        key = (make, id(storage), storage.location)
+        if key not in self._cache:
+            self._cache[key] = make(storage)
+        made: T = self._cache[key]
         return made
 
 
 def locate(key: str) -> tuple[Any, str]:
+    """Returns the key's storage, and the file's name there."""
     label, name = _files.split(key)
     storage = _files.storage_of(label)
-    if _files.key_of(f"{label}:", name) != key:  # decoding it would name another file
+    if _files.key_of(f"{label}:", name) != key:  # The decoded name would be that of another file.
         raise _files.BadKey("a % in a file's name must be written %25: queue it with leasehold.django.enqueue")
     return storage, name
 
 
 def _keys_of_target(prefix: str, target: str) -> list[str]:
-    """A link may lead into another watched storage. A path that is in none stays as it is."""
-    watched = _files.watched()
-    if not os.path.isabs(target):
-        storage = _files.storage_of(prefix.removesuffix(":"))
-        folders = {label: other for label, other in watched.items() if label != prefix and _files.root_of(other)}
-        others = (
-            _files.key_of(label, name)
-            for label, other in folders.items()
-            for name in _files.names_in(other, storage, [target])
-        )
-        return [_files.key_of(prefix, target), *others]
+    """Returns the keys of a link's target, which may be in several watched storages."""
+    if os.path.isabs(target):
+        return _keys_of_path(target) or [target]
+    storage = _files.storage_of(prefix.removesuffix(":"))
+    keys = [_files.key_of(prefix, target)]
+    for other_prefix, other in _files.watched().items():
+        if other_prefix != prefix and _files.root_of(other):
+            keys += [_files.key_of(other_prefix, name) for name in _files.names_in(other, storage, [target])]
+    return keys
+
+
+def _keys_of_path(path: str) -> list[str]:
     keys = []
-    for label, other in watched.items():
-        for bucket, root in filter(None, map(_files.root_of, _files.members_of(other))):
-            if not bucket and target.startswith(root):
-                keys.append(_files.key_of(label, target.removeprefix(root)))
-    return keys or [target]
+    for prefix, storage in _files.watched().items():
+        for root in map(_files.root_of, _files.members_of(storage)):
+            if root and not root.bucket and path.startswith(root.path):
+                keys.append(_files.key_of(prefix, path.removeprefix(root.path)))
+    return keys
 
 
-def _skip(skip: Skip, prefix: str, folder: str, error: Exception) -> None:
-    skip(prefix + folder, error)
+def _inner_folders(storage: Any, others: list[Any]) -> tuple[str, ...]:
+    """Returns the folders of this storage that are the roots of other storages."""
+    own = _files.root_of(storage)
+    if not own:
+        return ()
+    paths = [root.path for root in map(_files.root_of, others) if root and root.bucket == own.bucket]
+    return tuple(path.removeprefix(own.path) for path in paths if path != own.path and path.startswith(own.path))
+
+
+def _with_prefix(prefix: str, on_unreadable: OnUnreadable) -> OnUnreadable:
+    return lambda folder, error: on_unreadable(prefix + folder, error)
+
+
+def _code_of(error: Exception) -> object:
+    """Returns the code in an error of boto3 or of Azure's library."""
+    response = getattr(error, "response", None)
+    if isinstance(response, dict):
+        return response.get("Error", {}).get("Code")
+    return getattr(error, "error_code", None)

@@ -15,6 +15,7 @@ from django.apps import apps
 from django.db import connections, models, router
 from django.db.models.deletion import Collector
 
+from .._files.spool import pages
 from .._frameworks import hooks
 from .._outbox import check_delay
 from . import _changes, _direct, _files, _uploads
@@ -23,8 +24,8 @@ from ._changes import Rows, changing
 Model = TypeVar("Model", bound=type)
 
 WEEK_S = 7 * 86400
-_ROWS_PER_QUERY = 900  # below SQLite's oldest limit of parameters
-_IS_UNCHANGED = {  # byte for byte, whatever the column's collation
+_ROWS_PER_QUERY = 900  # Older versions of SQLite allow 999 parameters.
+_IS_UNCHANGED = {  # These conditions compare bytes, whatever the column's collation is.
     "postgresql": "COALESCE({}::text, '') COLLATE \"C\" = %s",
     "mysql": "CAST(CONVERT(COALESCE({}, '') USING utf8mb4) AS BINARY) = CAST(%s AS BINARY)",
 }
@@ -52,21 +53,24 @@ def register(
     if model._meta.abstract:
         raise TypeError(f"{model.__name__} is abstract: register the models that inherit from it")
     known = {field.name: field for field in model._meta.concrete_fields if isinstance(field, models.FileField)}
-    names = list(known) if fields is None else [fields] if isinstance(fields, str) else list(fields)
+    if isinstance(fields, str):
+        fields = [fields]
+    names = list(known if fields is None else fields)
     if not names or not known.keys() >= set(names):
         raise ValueError(f"cannot register the fields {names} of {model.__name__}: its FileFields are {list(known)}")
     _install()
     _files.delays.update({known[name]: check_delay(delay) for name in names})
     if others := list(storages):
         _files.picked.update({known[name]: others for name in names})
-    if apps.models_ready:  # a library's model is registered in a ready(), perhaps after ours
+    if apps.models_ready:  # A library's model is registered in a ready() method, which may run after ours.
         _direct.watch_deletions()
     return model
 
 
 def enqueue(model: Any, field: str, names: Iterable[str], *, using: str | None = None) -> None:
     """Queues files of a registered field that the ORM did not drop, such as old orphans. Those in use are kept."""
-    alias, found = using or router.db_for_write(model), model._meta.get_field(field)
+    alias = using or router.db_for_write(model)
+    found = model._meta.get_field(field)
     if found not in _files.delays:
         raise ValueError(f"{model.__name__}.{field} is not registered")
     if not _files.has_outbox(alias):
@@ -96,19 +100,21 @@ def _database_of(queryset: Any) -> str:
 
 
 def _lock(model: Any, alias: str, fields: list[Any], **conditions: Any) -> Rows:
-    """A bare QuerySet, because a manager may hide rows. PostgreSQL's stronger lock would block foreign keys' checks."""
+    """Bypasses the managers, which may hide rows. PostgreSQL's stronger lock would block checks of foreign keys."""
     rows = models.QuerySet(model._meta.concrete_model, using=alias).filter(**conditions).order_by("pk")
     rows = rows.select_for_update(no_key=connections[alias].features.has_select_for_no_key_update)
-    return {row[0]: row[1:] for row in rows.values_list("pk", *(one.name for one in fields))}
+    return {row[0]: row[1:] for row in rows.values_list("pk", *(field.name for field in fields))}
 
 
 def _lock_each(model: Any, alias: str, fields: list[Any], pks: list[Any]) -> Rows:
-    parts = (pks[at : at + _ROWS_PER_QUERY] for at in range(0, len(pks), _ROWS_PER_QUERY))
-    return {pk: names for part in parts for pk, names in _lock(model, alias, fields, pk__in=part).items()}
+    rows: Rows = {}
+    for page in pages(pks, _ROWS_PER_QUERY):
+        rows |= _lock(model, alias, fields, pk__in=page)
+    return rows
 
 
 def _lock_all(queryset: Any, alias: str, fields: list[Any]) -> Rows:
-    """A subquery, because FOR UPDATE allows neither outer joins nor DISTINCT."""
+    """Uses a subquery, because FOR UPDATE allows neither outer joins nor DISTINCT."""
     return _lock(queryset.model, alias, fields, pk__in=queryset.using(alias).order_by().values("pk"))
 
 
@@ -120,38 +126,46 @@ def _insert(original: Callable[..., Any], queryset: Any, *more: Any, **options: 
     if not any(isinstance(field, models.FileField) for field in queryset.model._meta.concrete_fields):
         return original(queryset, *more, **options)
     call = _INSERT.bind(queryset, *more, **options).arguments
-    alias, objects = call.get("using") or _database_of(queryset), call["objs"]
+    alias = call.get("using") or _database_of(queryset)
+    objects = call["objs"]
     if not (fields := _tracked(call["fields"], alias)):
         return original(queryset, *more, **options)
     with changing(alias, call.get("raw", False)) as changes:
-        replaced, before = _tracked(call.get("update_fields") or (), alias), Rows()
-        for unique in _unique_sets(queryset.model, call.get("unique_fields")) if replaced else ():
-            values = {f"{field.attname}__in": [getattr(one, field.attname) for one in objects] for field in unique}
+        replaced = _tracked(call.get("update_fields") or (), alias)
+        unique_sets = _unique_sets(queryset.model, call.get("unique_fields")) if replaced else []
+        before: Rows = {}
+        for unique in unique_sets:
+            values = {f"{field.attname}__in": [getattr(row, field.attname) for row in objects] for field in unique}
             before |= _lock(queryset.model, alias, replaced, **values)
         result = original(queryset, *more, **options)
         changes.compare(replaced, before, _lock_each(queryset.model, alias, replaced, list(before)))
         for field in fields:
-            changes.added[field].update(getattr(getattr(one, field.attname), "name", None) for one in objects)
+            changes.added[field].update(getattr(getattr(row, field.attname), "name", None) for row in objects)
     return result
 
 
 def _unique_sets(model: Any, named: list[Any] | None) -> list[list[Any]]:
-    """The fields on which an upsert can meet a row. On MySQL it names none."""
+    """Lists the sets of fields on which an upsert can meet a row. On MySQL, an upsert names no fields."""
+    if named:
+        return [named]
     meta = model._meta
-    together = [*meta.unique_together, *(one.fields for one in meta.total_unique_constraints)]
+    together = [*meta.unique_together, *(constraint.fields for constraint in meta.total_unique_constraints)]
     singles = [[field] for field in meta.concrete_fields if field.unique]
-    return [named] if named else [*singles, *([meta.get_field(name) for name in names] for names in together)]
+    return singles + [list(map(meta.get_field, names)) for names in together]
 
 
 def _save(original: Callable[..., Any], queryset: Any, values: list[Any], *more: Any, **options: Any) -> Any:
-    alias, new = _database_of(queryset), {field: value for field, _, value in values}
+    alias = _database_of(queryset)
+    new = {field: value for field, _, value in values}
     if not (fields := _tracked(new, alias)):
         return original(queryset, values, *more, **options)
     is_computed = any(hasattr(new[field], "resolve_expression") for field in fields)
-    if not is_computed and (condition := _IS_UNCHANGED.get((db := connections[alias]).vendor)):
+    db = connections[alias]
+    condition = _IS_UNCHANGED.get(db.vendor)
+    if condition and not is_computed:
         where = [condition.format(db.ops.quote_name(field.column)) for field in fields]
         unchanged = queryset.extra(where=where, params=[_name_of(new[field]) or "" for field in fields])
-        if result := original(unchanged, values, *more, **options):  # the usual save, in its one statement
+        if result := original(unchanged, values, *more, **options):  # The usual save needs only this statement.
             return result
     with changing(alias) as changes:
         before = _lock_all(queryset, alias, fields)
@@ -165,9 +179,10 @@ def _save(original: Callable[..., Any], queryset: Any, values: list[Any], *more:
 
 
 def _update(original: Callable[..., Any], queryset: Any, /, **values: Any) -> Any:
-    alias, query = _database_of(queryset), queryset.query
+    alias = _database_of(queryset)
+    query = queryset.query
     fields = _tracked((field for field in queryset.model._meta.concrete_fields if field.name in values), alias)
-    if not fields or query.is_sliced or query.combinator:  # Django refuses the last two
+    if not fields or query.is_sliced or query.combinator:  # Django refuses to update a slice or a union.
         return original(queryset, **values)
     with changing(alias) as changes:
         before = _lock_all(queryset, alias, fields)
@@ -188,7 +203,7 @@ def _delete(original: Callable[..., Any], collector: Any) -> Any:
     with changing(alias) as changes:
         for model, instances in collector.data.items():
             if fields := fields_of(model):
-                changes.compare(fields, _lock_each(model, alias, fields, [one.pk for one in instances]), {})
+                changes.compare(fields, _lock_each(model, alias, fields, [row.pk for row in instances]), {})
         for queryset in collector.fast_deletes:
             if fields := fields_of(queryset.model):
                 changes.compare(fields, _lock_all(queryset, alias, fields), {})

@@ -42,12 +42,13 @@ def _delete_file(original: Callable[..., Any], file: Any, save: bool = True) -> 
 
 def is_in_test_without_kit(alias: str) -> bool:
     """A TestCase rolls the outbox's row back, so the file would stay and meet the next test."""
-    return _backend.current.cluster is None and any(one._from_testcase for one in connections[alias].atomic_blocks)
+    return _backend.current.cluster is None and any(block._from_testcase for block in connections[alias].atomic_blocks)
 
 
 def drop(alias: str, field: Any, name: str, to_save: Any = None) -> None:
     with changing(alias) as changes:
-        changes.dropped[field].update([name] if _files.is_ready(alias) else [])
+        if _files.is_ready(alias):
+            changes.dropped[field].add(name)
         if to_save is not None:
             to_save.save()
 
@@ -70,24 +71,25 @@ def off_the_loop(call: Callable[[], T]) -> T:
 def _generate_filename(original: Callable[..., str], field: Any, instance: Any, filename: str) -> str:
     """An upload avoids a name that is in the outbox: a worker may be deleting it, or its file may be wanted back."""
     name = original(field, instance, filename)
-    if not _files.is_watched(storage := _files.storage_in(field)):
+    storage = _files.storage_in(field)
+    if not _files.is_watched(storage):
         return name
     own = [router.db_for_write(type(instance), instance=instance)] if field in _files.delays else []
     key = _files.key_of(_files.prefix_of(storage), Names(storage).canonical(name))
 
     def is_queued() -> bool:
         aliases = filter(_files.is_ready, {*own, *_files.databases()})
-        return any(outbox.current().has_row(connections[one], _files.outbox_of(one).kind, key) for one in aliases)
+        return any(outbox.current().has_row(connections[alias], _files.outbox_of(alias).kind, key) for alias in aliases)
 
     try:
         return _with_suffix(name, field.max_length) if off_the_loop(is_queued) else name
-    except (AssertionError, RuntimeError) as refusal:  # of Django's and pytest's tests that may not use the database
+    except (AssertionError, RuntimeError) as refusal:  # Django and pytest raise these in a test without a database.
         log.info("the outbox was not asked about %s: %s", key, refusal)
         return name
 
 
 def _with_suffix(name: str, max_length: int) -> str:
-    """As Django names a second file. A storage that overwrites would return the name unchanged."""
+    """Adds a random suffix, as Django does. A storage that overwrites would return the name unchanged."""
     folder, slash, base = name.rpartition("/")
     stem, dot, extensions = base.partition(".")
     suffix = f"_{get_random_string(7)}"

@@ -57,7 +57,8 @@ class Stage:
     def work(self, alias="default", delete=None):
         """Lets all delays pass and runs the worker. With `delete`, the items stay in progress."""
         kind, handler = "files" if alias == "default" else f"files-{alias}", deleter(alias)
-        handler._delete = delete or handler._delete
+        if delete:
+            handler._engine.options.delete = delete
         if IS_SERVER:
             query(f"UPDATE {TABLE} SET serial = 1", alias)
             for key in query(f"SELECT name FROM {TABLE}", alias):

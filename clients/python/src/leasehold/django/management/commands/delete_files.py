@@ -19,13 +19,15 @@ class Command(FileCommand):
         parser.add_argument("--until-idle", type=float, metavar="SECONDS", help="exit after so long without work")
 
     def run(self, kind: str, handler: Deleter, options: dict[str, Any]) -> None:
-        handler._test_store(kind, [])
+        handler._test_store(kind)
         try:
             with Client(**getattr(settings, "LEASEHOLD_CLIENT", {})) as client:
                 worker = client.worker(kind, handler, concurrency=options["concurrency"])
                 worker.serve(until_idle=options["until_idle"])
         except LeaseError as error:
             raise CommandError(f"the worker for the kind {kind} has stopped: {error}") from error
-        counts, names = handler.counts, ["deleted", "kept", "unknown", "failed"]
-        names += ["quarantined", "restored"] if handler._quarantine is not None else []
+        counts = handler.counts
+        names = ["deleted", "kept", "unknown", "failed"]
+        if handler._quarantine is not None:
+            names += ["quarantined", "restored"]
         self.stdout.write(", ".join(f"{counts[name]} {name}" for name in names))

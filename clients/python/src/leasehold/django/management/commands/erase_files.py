@@ -21,13 +21,16 @@ class Command(FileCommand):
         parser.add_argument("--reason", required=True)
 
     def run(self, kind: str, handler: Deleter, options: dict[str, Any]) -> None:
-        failures, keys = 0, options["keys"]
+        failures = 0
+        keys = options["keys"]
         try:
-            list(map(locate, keys))
+            for key in keys:  # One malformed key stops the command before it has erased anything.
+                locate(key)
             for key in keys:
                 finding = handler.erase(kind, key, actor=options["actor"], reason=options["reason"])
                 self.stdout.write(str(finding))
-                failures += finding.type == "failed"
+                if finding.type == "failed":
+                    failures += 1
         except (_files.BadKey, ValueError) as error:
             raise CommandError(str(error)) from error
         if failures:

@@ -36,7 +36,7 @@ class Command(BaseCommand):  # type: ignore[misc]
         chosen = {kind: handlers[kind]() for kind in options["kinds"] or handlers}
         for kind, one in chosen.items():
             if isinstance(one, Deleter):
-                one._test_store(kind, [])
+                one._test_store(kind)
         try:
             with Client(**getattr(settings, "LEASEHOLD_CLIENT", {})) as client:
                 workers = [client.worker(kind, one, concurrency=threads) for kind, one in chosen.items()]

@@ -34,13 +34,9 @@ class Command(FileCommand):
             self.stderr.flush()
             return sys.stdin.readline().strip().lower() in ("y", "yes")
 
+        is_redirected = self.stderr.isatty() and not self.stdout.isatty()
         delay = max(_files.delays.values())
         for finding in handler.report(kind, queue=options["queue"], delay=delay, progress=progress, confirm=confirm):
             self.stdout.write(str(finding))
-            if (
-                finding.type == "folder"
-                and options["queue"] is not None
-                and self.stderr.isatty()
-                and not self.stdout.isatty()
-            ):
-                self.stderr.write(str(finding), style_func=str)  # the question is about these
+            if finding.type == "folder" and options["queue"] is not None and is_redirected:
+                self.stderr.write(str(finding), style_func=str)  # The operator needs these lines for the question.
