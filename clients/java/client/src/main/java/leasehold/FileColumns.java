@@ -82,17 +82,17 @@ public final class FileColumns implements Deleter.InUse {
         return with(new Scope(all, scope.isStrict()));
     }
 
-    /** For framework integrations. */
+    /** Adds a column. Only framework integrations call this. */
     public FileColumns with(Column column) {
         return new FileColumns(Stream.concat(columns.stream(), Stream.of(column)).toList(), kept, scope);
     }
 
-    /** For framework integrations. */
+    /** Replaces the scope. Only framework integrations call this. */
     public FileColumns with(Scope other) {
         return new FileColumns(columns, kept, other);
     }
 
-    /** The pattern of {@link #keep} that the key matches. */
+    /** Returns the pattern of {@link #keep} that the key matches. */
     public Optional<String> patternOf(String key) {
         return kept.keySet().stream().filter(pattern -> kept.get(pattern).matcher(key).matches()).findAny();
     }

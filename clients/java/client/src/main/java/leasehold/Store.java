@@ -16,10 +16,10 @@ public interface Store {
         return new FolderStore(folder);
     }
 
-    /** It must accept a missing object. */
+    /** Deletes the object. A missing object is no error. */
     void delete(String key) throws Exception;
 
-    /** It must throw if it cannot tell. */
+    /** Tells whether the store has the object. It must throw if it cannot tell. */
     boolean exists(String key) throws Exception;
 
     /** Replaces the target. After a crash, the whole object must be under one of the keys, or under both. */

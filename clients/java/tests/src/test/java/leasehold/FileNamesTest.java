@@ -126,10 +126,10 @@ class FileNamesTest {
     @TestFactory
     Stream<DynamicTest> derived() {
         return each("derived", 3, row -> {
-            try (var originals = new DerivedFiles()) {
-                originals.add(row.get(0));
+            try (var derived = new DerivedFiles()) {
+                derived.addOriginal(row.get(0));
                 assertEquals(row.get(2).equals("yes") ? Map.of(row.get(1), row.get(0)) : Map.of(),
-                        originals.find(List.of(row.get(1))));
+                        derived.originalsOf(List.of(row.get(1))));
             }
         });
     }

@@ -28,11 +28,11 @@ import javax.sql.DataSource;
 import leasehold.internal.files.Catalog;
 import leasehold.internal.files.Catalog.TableColumn;
 import leasehold.internal.files.Mentions;
+import leasehold.internal.files.NameFilter;
 import leasehold.internal.files.OutageDetector;
-import leasehold.internal.files.StoreCheck;
 import leasehold.internal.files.Quarantine;
 import leasehold.internal.files.Scope;
-import leasehold.internal.files.NameFilter;
+import leasehold.internal.files.StoreCheck;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
@@ -123,8 +123,8 @@ class FileRulesTest {
             }
             List<Path> before = filesIn(folder);
             Store store = row.get(4).equals("-") ? Store.of(folder) : new Flawed(Store.of(folder), row.get(4));
-            var proof = new StoreCheck(store, new Quarantine(store), row.get(0).equals("on"));
-            String fault = proof.fault(List.of("due"), new StoreCheck.Evidence() {
+            var check = new StoreCheck(new Quarantine(store), row.get(0).equals("on"));
+            String fault = check.fault(List.of("due"), new StoreCheck.Evidence() {
                 @Override
                 public List<String> sample() {
                     return row.get(2).equals("-") ? List.of() : words(row.get(2));
@@ -245,8 +245,9 @@ class FileRulesTest {
     }
 
     private static String select(boolean isStrict, String schemas) {
-        List<TableColumn> found = Stream.of(schemas.split(" ")).map(one -> new TableColumn(one.replace("!", "") + ".t.c", "", "",
-                one.endsWith("!") ? "hidden" : null, one.startsWith("own"))).toList();
+        List<TableColumn> found = Stream.of(schemas.split(" ")).map(one -> new TableColumn(
+                one.replace("!", "") + ".t.c", "", "", one.endsWith("!") ? "hidden" : null, one.startsWith("own")))
+                .toList();
         try {
             return new Scope(List.of(Scope.glob("backup.*"), Scope.glob("own.*")), isStrict).select("t.c", found)
                     .stream().filter(place -> place.obstacle() == null).map(TableColumn::label)

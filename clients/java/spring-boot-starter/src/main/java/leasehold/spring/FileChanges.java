@@ -46,7 +46,7 @@ final class FileChanges implements PostInsertEventListener, PostUpdateEventListe
     };
 
     private final FileKeys keys;
-    /** By the name of their entity, or the role of their collection. */
+    /** The marked columns, by the name of their entity or the role of their collection. */
     private final Map<String, List<FileColumn>> columns;
 
     FileChanges(FileKeys keys, Map<String, List<FileColumn>> columns) {
@@ -67,9 +67,10 @@ final class FileChanges implements PostInsertEventListener, PostUpdateEventListe
 
     @Override
     public void onPostInsert(PostInsertEvent event) {
-        change(event, event.getPersister(), null, event.getState());
-        if (event.getPersister().getGenerator() != null && event.getPersister().getGenerator().generatedOnExecution()
-                && columns.containsKey(event.getPersister().getEntityName())) { // an identity's insert needs no flush
+        EntityPersister entity = event.getPersister();
+        change(event, entity, null, event.getState());
+        boolean hasIdentity = entity.getGenerator() != null && entity.getGenerator().generatedOnExecution();
+        if (hasIdentity && columns.containsKey(entity.getEntityName())) { // No flush need follow such an insert.
             keys.send(sessionOf(event));
         }
     }
@@ -114,14 +115,17 @@ final class FileChanges implements PostInsertEventListener, PostUpdateEventListe
         return false;
     }
 
-    /** Null for a StatelessSession of Hibernate 6. */
+    /** Returns null for a StatelessSession of Hibernate 6. */
     private static SharedSessionContract sessionOf(Object event) {
         return (SharedSessionContract) ReflectionUtils.invokeMethod(GET_SESSION.get(event.getClass()), event);
     }
 
     private void change(Object event, EntityPersister entity, Object[] before, Object[] after) {
-        change(event, entity.getEntityName(), before == null ? List.of() : List.<Object[]>of(before),
-                after == null ? List.of() : List.<Object[]>of(after));
+        change(event, entity.getEntityName(), listOf(before), listOf(after));
+    }
+
+    private static List<Object[]> listOf(Object[] state) {
+        return state == null ? List.of() : List.<Object[]>of(state);
     }
 
     /** A lazy collection is removed unread, so it is loaded first. */
@@ -131,8 +135,9 @@ final class FileChanges implements PostInsertEventListener, PostUpdateEventListe
             return;
         }
         collection.forceInitialization();
-        change(event, collection.getRole(), hadRows ? elementsOf(collection.getStoredSnapshot()) : List.of(),
-                hasRows ? elementsOf(collection.getValue()) : List.of());
+        Collection<?> before = hadRows ? elementsOf(collection.getStoredSnapshot()) : List.of();
+        Collection<?> after = hasRows ? elementsOf(collection.getValue()) : List.of();
+        change(event, collection.getRole(), before, after);
     }
 
     private void change(Object event, String owner, Collection<?> before, Collection<?> after) {
@@ -143,15 +148,19 @@ final class FileChanges implements PostInsertEventListener, PostUpdateEventListe
         for (FileColumn column : columns.get(owner)) {
             keys.note(session, column, column.valuesIn(before), column.valuesIn(after));
         }
-        if (!(session instanceof Session)) { // it will never flush
+        if (!(session instanceof Session)) { // A stateless session never flushes.
             keys.send(session);
         }
     }
 
     /** The snapshot of a set is a map. */
     private static Collection<?> elementsOf(Object elements) {
-        return elements instanceof Map<?, ?> map ? map.values()
-                : elements instanceof Object[] array ? Arrays.asList(array)
-                : elements instanceof Collection<?> all ? all : List.of();
+        if (elements instanceof Map<?, ?> map) {
+            return map.values();
+        }
+        if (elements instanceof Object[] array) {
+            return Arrays.asList(array);
+        }
+        return elements instanceof Collection<?> collection ? collection : List.of();
     }
 }

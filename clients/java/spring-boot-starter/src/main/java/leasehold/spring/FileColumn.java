@@ -26,7 +26,7 @@ import org.springframework.util.StringValueResolver;
 /**
  * An attribute with {@link StoredFile}, as Hibernate maps it.
  *
- * @param role that of its {@code @ElementCollection}, or null
+ * @param role Hibernate's name for its {@code @ElementCollection}, or null
  * @param reader finds its value in the state of an entity, or in an element of the collection
  */
 record FileColumn(String kind, Duration delay, String table, String column, String role,
@@ -45,16 +45,22 @@ record FileColumn(String kind, Duration delay, String table, String column, Stri
                         "@StoredFile cannot be in an id; use Outbox and a Deleter for " + id.getNavigableRole());
             }
         }
-        if (entity instanceof UnionSubclassEntityPersister) { // an inherited attribute names its superclass's table
-            String own = entity.getMappedTableDetails().getTableName();
-            return found.stream().filter(any -> !entity.isAbstract())
-                    .map(one -> one.role != null ? one
-                            : new FileColumn(one.kind, one.delay, own, one.column, null, one.reader)).toList();
+        if (!(entity instanceof UnionSubclassEntityPersister)) {
+            return found;
         }
-        return found;
+        if (entity.isAbstract()) {
+            return List.of();
+        }
+        String ownTable = entity.getMappedTableDetails().getTableName();
+        return found.stream().map(marked -> marked.inheritedBy(ownTable)).toList();
     }
 
-    /** Those that are not blank. */
+    /** With a table for each class, Hibernate gives an inherited attribute the table of its superclass. */
+    private FileColumn inheritedBy(String ownTable) {
+        return role != null ? this : new FileColumn(kind, delay, ownTable, column, null, reader);
+    }
+
+    /** Returns the attribute's values that are not empty. */
     Set<String> valuesIn(Collection<?> states) {
         Set<String> values = new HashSet<>();
         for (Object state : states) {
@@ -84,9 +90,10 @@ record FileColumn(String kind, Duration delay, String table, String column, Stri
                 throw new IllegalStateException(
                         "@StoredFile needs a String column without a converter: " + value.getNavigableRole());
             }
-            found.add(new FileColumn(properties.resolveStringValue(marked.kind()),
-                    DurationStyle.detectAndParse(properties.resolveStringValue(marked.delay())),
-                    column.getContainingTableExpression(), column.getSelectionExpression(), role, reader));
+            String kind = properties.resolveStringValue(marked.kind());
+            Duration delay = DurationStyle.detectAndParse(properties.resolveStringValue(marked.delay()));
+            String table = column.getContainingTableExpression();
+            found.add(new FileColumn(kind, delay, table, column.getSelectionExpression(), role, reader));
         } else if (value instanceof EmbeddableValuedModelPart embedded) {
             EmbeddableMappingType type = embedded.getEmbeddableTypeDescriptor();
             for (AttributeMapping part : partsOf(type)) {
@@ -103,7 +110,7 @@ record FileColumn(String kind, Duration delay, String table, String column, Stri
         return parts;
     }
 
-    /** It may be on the field although Hibernate uses the getter, or the other way round. */
+    /** The annotation may be on the field although Hibernate uses the getter, or the other way round. */
     private static StoredFile annotationOf(AttributeMapping attribute) {
         Member member = attribute.getPropertyAccess() == null ? null
                 : attribute.getPropertyAccess().getGetter().getMember();

@@ -10,6 +10,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.LongPredicate;
 import leasehold.Deleter;
 import leasehold.Finding;
 import leasehold.LeaseException;
@@ -25,6 +27,9 @@ import org.springframework.core.env.Environment;
  */
 record FileCommand(Environment properties) {
     private static final String PREFIX = "leasehold.files.";
+    private static final int STDIN = 0;
+    private static final int STDOUT = 1;
+    private static final int STDERR = 2;
 
     boolean isAsked() {
         return properties.containsProperty(PREFIX + "command");
@@ -34,7 +39,7 @@ record FileCommand(Environment properties) {
         return properties.getProperty(PREFIX + "kind", "files");
     }
 
-    /** An exit would wait for the context, whose start this interrupts. */
+    /** Halts the process, because a normal exit would wait for Spring's context, which is still starting. */
     void runAndHalt(Leasehold client, Deleter deleter, Duration delay) {
         int status = 1;
         try {
@@ -48,40 +53,61 @@ record FileCommand(Environment properties) {
         Runtime.getRuntime().halt(status);
     }
 
+    /** Returns whether the command has succeeded for every file. */
     private boolean run(Leasehold client, Deleter deleter, Duration delay) throws Exception {
         String command = properties.getRequiredProperty(PREFIX + "command");
         if (command.equals("report")) {
-            String queue = properties.getProperty(PREFIX + "queue");
-            boolean isWatched = isTerminal(2);
-            boolean asks = isWatched && isTerminal(0) && properties.getProperty(PREFIX + "ask", Boolean.class, true);
-            deleter.report(client, kind(), queue, delay, finding -> {
-                System.out.println(finding);
-                if (asks && queue != null && finding.type().equals("folder") && !isTerminal(1)) {
-                    System.err.println(finding); // the question is about these
-                }
-            }, isWatched ? System.err::println : text -> { }, count -> !asks || ask(count));
+            report(client, deleter, delay);
             return true;
         }
-        List<String> keys =
-                Binder.get(properties).bind(PREFIX + "keys", Bindable.listOf(String.class)).orElse(List.of());
-        List<Finding> findings = new ArrayList<>();
-        if (command.equals("restore")) {
-            findings.addAll(deleter.restore(client, kind(), keys));
-            findings.forEach(System.out::println);
-        } else if (command.equals("erase")) {
-            String actor = properties.getProperty(PREFIX + "actor", "");
-            String reason = properties.getProperty(PREFIX + "reason", "");
-            if (keys.isEmpty() || actor.isBlank() || reason.isBlank()) {
-                throw new LeaseException("erase needs %1$skeys, %1$sactor and %1$sreason".formatted(PREFIX));
-            }
-            for (String key : keys) {
-                findings.add(deleter.erase(client, kind(), key, actor, reason));
-                System.out.println(findings.get(findings.size() - 1));
-            }
-        } else {
-            throw new LeaseException(PREFIX + "command must be report, restore or erase, not '" + command + "'");
-        }
+        List<Finding> findings = switch (command) {
+            case "restore" -> restore(client, deleter);
+            case "erase" -> erase(client, deleter);
+            default -> throw new LeaseException(
+                    PREFIX + "command must be report, restore or erase, not '" + command + "'");
+        };
         return findings.stream().noneMatch(finding -> finding.type().equals("failed"));
+    }
+
+    private void report(Leasehold client, Deleter deleter, Duration delay) throws Exception {
+        String queue = properties.getProperty(PREFIX + "queue");
+        boolean isWatched = isTerminal(STDERR);
+        boolean asks = isWatched && isTerminal(STDIN) && properties.getProperty(PREFIX + "ask", Boolean.class, true);
+        boolean repeatsFolders = asks && queue != null && !isTerminal(STDOUT);
+        Consumer<Finding> print = finding -> {
+            System.out.println(finding);
+            if (repeatsFolders && finding.type().equals("folder")) {
+                System.err.println(finding); // The operator needs these lines for the question.
+            }
+        };
+        Consumer<String> progress = isWatched ? System.err::println : text -> { };
+        LongPredicate confirm = count -> !asks || ask(count);
+        deleter.report(client, kind(), queue, delay, print, progress, confirm);
+    }
+
+    private List<Finding> restore(Leasehold client, Deleter deleter) throws Exception {
+        List<Finding> findings = deleter.restore(client, kind(), keys());
+        findings.forEach(System.out::println);
+        return findings;
+    }
+
+    private List<Finding> erase(Leasehold client, Deleter deleter) throws Exception {
+        String actor = properties.getProperty(PREFIX + "actor", "");
+        String reason = properties.getProperty(PREFIX + "reason", "");
+        if (keys().isEmpty() || actor.isBlank() || reason.isBlank()) {
+            throw new LeaseException("erase needs %1$skeys, %1$sactor and %1$sreason".formatted(PREFIX));
+        }
+        List<Finding> findings = new ArrayList<>();
+        for (String key : keys()) {
+            Finding finding = deleter.erase(client, kind(), key, actor, reason);
+            System.out.println(finding);
+            findings.add(finding);
+        }
+        return findings;
+    }
+
+    private List<String> keys() {
+        return Binder.get(properties).bind(PREFIX + "keys", Bindable.listOf(String.class)).orElse(List.of());
     }
 
     private static boolean ask(long count) {
@@ -95,7 +121,7 @@ record FileCommand(Environment properties) {
         }
     }
 
-    /** Java itself only tells whether both standard input and output are one. */
+    /** Java itself only tells whether both standard input and output are terminals. */
     private static boolean isTerminal(int descriptor) {
         try {
             return Files.readSymbolicLink(Path.of("/proc/self/fd/" + descriptor)).toString()

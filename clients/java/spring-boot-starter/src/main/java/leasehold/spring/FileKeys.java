@@ -38,7 +38,7 @@ final class FileKeys {
     /** A dropped key's successor is the key that its row got instead. */
     private record Change(Set<String> added, Map<Duration, Set<String>> dropped, Map<String, String> successors) {}
 
-    /** It must not refer to its session, which is its key in a weak map. */
+    /** Added keys that are not locked yet. They must not refer to their session, which is their key in a weak map. */
     private record Unconfirmed(long since, Map<String, Set<String>> byKind) {}
 
     private final Leasehold client;
@@ -104,7 +104,7 @@ final class FileKeys {
         return OutboxTable.isKey(key) ? key : name;
     }
 
-    /** With the name itself, under which an earlier release may have queued the file. */
+    /** Returns the files that the name needs, and the name itself, which an earlier release may have queued. */
     private List<String> neededBy(String kind, String name) {
         String key = fileOf(kind, name);
         return Stream.concat(Stream.of(name, key), Links.targetsOf(storeOf(kind), key).stream())
@@ -169,7 +169,7 @@ final class FileKeys {
         }
     }
 
-    /** H2 can have none. On a server its lack is a fault, but no reason to fail a user's save. */
+    /** H2 can have no outbox. On a server, a missing outbox is a fault, but no reason to fail a user's save. */
     private boolean hasOutbox(OutboxTable table, Connection connection) throws SQLException {
         isInstalled = isInstalled || table.isInstalled(connection);
         if (!isInstalled && Dialect.of(connection) != Dialect.OTHER) {

@@ -65,7 +65,10 @@ final class StoredFiles implements ItemHandlers.Deleters, SmartInitializingSingl
         var environment = beans.getBean(Environment.class);
         settings.values().stream().filter(kind -> kind.store != null && kind.quarantine == null)
                 .forEach(kind -> StartUpChecks.report(environment, Say.NO_QUARANTINE, kind.name));
-        var command = new FileCommand(environment);
+        runIfAsked(new FileCommand(environment));
+    }
+
+    private void runIfAsked(FileCommand command) {
         if (command.isAsked()) {
             require(settingsOf(command.kind()).store != null,
                     "leasehold.files.command needs a FileKind bean with a store, for the kind " + command.kind());
@@ -107,16 +110,18 @@ final class StoredFiles implements ItemHandlers.Deleters, SmartInitializingSingl
 
     private Deleter deleterOf(FileKind options, Handler<String, Exception> delete) {
         Kind kind = kinds.get(options.name);
-        FileColumns columns = settings.containsKey(options.name) ? options.columns
-                : options.columns.with(new Scope(List.of(), false));
+        FileColumns columns = options.columns;
+        if (!settings.containsKey(options.name)) { // An application without the bean may date from release 0.5.0.
+            columns = columns.with(new Scope(List.of(), false));
+        }
         for (FileColumn marked : kind.columns.values()) {
             columns = columns.with(new Column(marked.table(), marked.column(), false, options.key));
         }
         for (String held : options.held) {
             columns = columns.with(Column.named(held, false, options.key));
         }
-        Deleter deleter = (options.store == null ? new Deleter(columns, delete) : new Deleter(columns, options.store))
-                .database(kind.database).after(options.after);
+        Deleter deleter = options.store == null ? new Deleter(columns, delete) : new Deleter(columns, options.store);
+        deleter = deleter.database(kind.database).after(options.after);
         return options.quarantine == null ? deleter : deleter.quarantine(options.quarantine);
     }
 
@@ -124,8 +129,8 @@ final class StoredFiles implements ItemHandlers.Deleters, SmartInitializingSingl
         Map<String, List<FileColumn>> byOwner = new HashMap<>();
         hibernate.getMappingMetamodel().forEachEntityDescriptor(entity -> {
             for (FileColumn column : FileColumn.allOf(entity, beans::resolveEmbeddedValue)) {
-                byOwner.computeIfAbsent(column.role() != null ? column.role() : entity.getEntityName(),
-                        any -> new ArrayList<>()).add(column);
+                String owner = column.role() != null ? column.role() : entity.getEntityName();
+                byOwner.computeIfAbsent(owner, any -> new ArrayList<>()).add(column);
                 Kind kind = kinds.computeIfAbsent(column.kind(), any -> new Kind(database, new TreeMap<>()));
                 require(kind.database == database, "@StoredFile has the kind " + column.kind() + " in two databases, "
                         + "but a worker checks only one: give " + entity.getEntityName() + " another kind");

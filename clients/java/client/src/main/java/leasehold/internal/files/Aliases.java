@@ -13,8 +13,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
-import leasehold.Deleter;
 import leasehold.Store;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.text.Say;
@@ -28,14 +26,17 @@ public final class Aliases {
     private static final Pattern PART = Pattern.compile("[^/\\\\]*[/\\\\]|[^/\\\\]+");
 
     private final Store store;
-    /** These two have, for a key or one of its folders, what a name can have in that place. */
+    private final References references;
+    /** Maps a key, or one of its folders, to the links that lead there. */
     private final Map<String, Set<String>> links = new HashMap<>();
+    /** Maps a key, or one of its folders, to the other ways in which rows spell it. */
     private final Map<String, Set<String>> spellings = new HashMap<>();
     private final Set<String> linkKeys = new HashSet<>();
 
-    /** It knows only the links. */
-    Aliases(Store store) throws IOException {
+    /** Reads the store's links. The spellings come from {@link #learn}. */
+    Aliases(Store store, References references) throws IOException {
         this.store = store;
+        this.references = references;
         if (store instanceof FolderStore folder) {
             folder.links((link, target) -> {
                 links.computeIfAbsent(target, any -> new HashSet<>()).add(link);
@@ -44,35 +45,18 @@ public final class Aliases {
         }
     }
 
-    public static Aliases survey(Store store, DeleterContext.Database database, List<Column> columns, Scope scope)
-            throws Exception {
-        var aliases = new Aliases(store);
-        Spelling spelling = Spelling.of(store);
-        if (spelling != Spelling.EXACT && !columns.isEmpty()) {
-            database.inTransaction(connection -> {
-                for (Column column : columns) {
-                    column.unusual(connection, scope, spelling, aliases::learn);
-                }
-            });
-        }
-        return aliases;
-    }
-
-    /** The keys whose files are used under any name, with the reason or null. */
-    public Map<String, String> findUsed(Deleter.InUse inUse, Connection connection, List<String> keys)
-            throws Exception {
-        Map<String, String> used = Usage.among(inUse, connection, keys);
+    /** Returns the keys whose files are used under any name, each with its reason or null. */
+    public Map<String, String> findUsed(Connection connection, List<String> keys) throws Exception {
+        Map<String, String> used = Usage.findUsed(references.inUse(), connection, keys);
         Map<String, List<String>> keysByName = new TreeMap<>();
         for (String key : keys) {
             if (used.get(key) == null) {
-                namesOf(key).forEach(name -> keysByName.computeIfAbsent(name, any -> new ArrayList<>()).add(key));
+                otherNames(key).forEach(name -> keysByName.computeIfAbsent(name, any -> new ArrayList<>()).add(key));
             }
         }
-        List<String> names = List.copyOf(keysByName.keySet());
-        int size = Math.max(keys.size(), Usage.KEYS_PER_QUESTION);
-        for (int at = 0; at < names.size(); at += size) {
-            List<String> asked = names.subList(at, Math.min(names.size(), at + size));
-            Usage.among(inUse, connection, asked).forEach((name, column) -> {
+        int pageSize = Math.max(keys.size(), Usage.KEYS_PER_QUESTION);
+        for (List<String> names : Spool.pages(List.copyOf(keysByName.keySet()), pageSize)) {
+            Usage.findUsed(references.inUse(), connection, names).forEach((name, column) -> {
                 String reason = column == null ? null : Say.NAMED_OTHERWISE.of(column, name);
                 keysByName.get(name).forEach(key -> used.putIfAbsent(key, reason));
             });
@@ -93,39 +77,52 @@ public final class Aliases {
         return !rewritten(Set.of(key), links).isEmpty();
     }
 
-    /** Only the beginnings that differ are kept, so all names with ./ are one entry. */
-    private void learn(String name) {
-        Deque<String> spelled = partsOf(name);
-        Deque<String> plain = partsOf(store.canonicalKey(name));
-        while (!spelled.isEmpty() && spelled.getLast().equals(plain.peekLast())) {
-            spelled.removeLast();
-            plain.removeLast();
+    /** Keeps only the prefixes in which the name and its key differ, so all names with ./ are one entry. */
+    void learn(String name) {
+        String key = store.canonicalKey(name);
+        if (key.equals(name)) {
+            return;
         }
-        if (!spelled.isEmpty() || !plain.isEmpty()) {
-            spellings.computeIfAbsent(String.join("", plain), any -> new HashSet<>()).add(String.join("", spelled));
+        Deque<String> nameParts = partsOf(name);
+        Deque<String> keyParts = partsOf(key);
+        while (!nameParts.isEmpty() && nameParts.getLast().equals(keyParts.peekLast())) {
+            nameParts.removeLast();
+            keyParts.removeLast();
         }
+        spellings.computeIfAbsent(String.join("", keyParts), any -> new HashSet<>()).add(String.join("", nameParts));
     }
 
-    /** The other names that need this key's file. */
-    private Set<String> namesOf(String key) {
-        Set<String> newest = Set.of(store.canonicalKey(key));
+    private Set<String> otherNames(String key) {
+        Set<String> names = withLinks(store.canonicalKey(key), links);
+        names.addAll(rewritten(names, spellings));
+        names.removeIf(name -> name.equals(key) || !OutboxTable.isKey(name));
+        return names;
+    }
+
+    /** Returns the key, and each name that leads to it through one or more links. */
+    private static Set<String> withLinks(String key, Map<String, Set<String>> links) {
+        Set<String> newest = Set.of(key);
         Set<String> names = new HashSet<>(newest);
         for (int round = 0; round < Links.MAX && !newest.isEmpty(); round++) {
             newest = rewritten(newest, links);
             newest.removeAll(names);
             names.addAll(newest);
         }
-        names.addAll(rewritten(names, spellings));
-        names.removeIf(name -> name.equals(key) || !OutboxTable.isKey(name));
         return names;
     }
 
-    private static Set<String> rewritten(Set<String> keys, Map<String, Set<String>> beginnings) {
+    /** Returns each name that results from replacing one prefix of a key. */
+    private static Set<String> rewritten(Set<String> keys, Map<String, Set<String>> prefixes) {
         Set<String> names = new HashSet<>();
-        for (String key : beginnings.isEmpty() ? Set.<String>of() : keys) {
-            for (int end : Stream.concat(Stream.of(0), PART.matcher(key).results().map(MatchResult::end)).toList()) {
-                for (String other : beginnings.getOrDefault(key.substring(0, end), Set.of())) {
-                    names.add(other + key.substring(end));
+        if (prefixes.isEmpty()) {
+            return names;
+        }
+        for (String key : keys) {
+            List<Integer> ends = new ArrayList<>(List.of(0));
+            PART.matcher(key).results().forEach(part -> ends.add(part.end()));
+            for (int end : ends) {
+                for (String prefix : prefixes.getOrDefault(key.substring(0, end), Set.of())) {
+                    names.add(prefix + key.substring(end));
                 }
             }
         }

@@ -76,39 +76,60 @@ public final class Catalog {
         """;
 
     /**
-     * A column in one schema. The table and the value are SQL.
+     * A column in one schema. With tenants, one declared {@link Column} stands for several of these.
      *
-     * @param obstacle why some of its rows cannot be seen, with the remedy, or null
-     * @param isOwn false if it only has the name of a table, in a schema that the application's own statement would not
-     *     read
-     * @param sort a compound value, such as an array, JSON or a large object, is never a key itself; bytes may be no
-     *     text, and a scalar is none; or null
-     * @param text SQL that adds to a number the text of its large object, which is how Hibernate stores a Lob
+     * @param label the name for messages, as schema.table.column
+     * @param table the table's name in SQL
+     * @param value the SQL expression that reads the column
+     * @param obstacle why this login cannot see all rows, with the remedy, or null
+     * @param isOwn whether the application's own statements read this table, and not one in another schema
+     * @param category "compound" for an array, JSON or a large object, "bytes" for binary data, "scalar" for a number
+     *     or a time, and null for a string
+     * @param text the SQL expression for all text in which a name can occur. It includes the large object whose id is
+     *     the value, because Hibernate stores a Lob so
      */
-    public record TableColumn(String label, String table, String value, String obstacle, boolean isOwn, String sort,
-            String text) {
+    public record TableColumn(String label, String table, String value, String obstacle, boolean isOwn,
+            String category, String text) {
         public TableColumn(String label, String table, String value, String obstacle, boolean isOwn) {
             this(label, table, value, obstacle, isOwn, null, value);
         }
 
+        boolean isCompound() {
+            return "compound".equals(category);
+        }
+
+        boolean isBytes() {
+            return "bytes".equals(category);
+        }
+
+        boolean isScalar() {
+            return "scalar".equals(category);
+        }
+
         TableColumn asOwn() {
-            return new TableColumn(label, table, value, obstacle, true, sort, text);
+            return new TableColumn(label, table, value, obstacle, true, category, text);
         }
     }
 
     private Catalog() {}
 
-    /** Without a schema, those of all tenants. On MySQL, a database with an outbox of its own is taken for a copy. */
-    static List<TableColumn> placesOf(Connection connection, String schema, String table, String column)
+    /**
+     * Without a schema, it finds the column of every tenant. It leaves out a MySQL database with an outbox of its own,
+     * which is probably a copy.
+     */
+    static List<TableColumn> findColumns(Connection connection, String schema, String table, String column)
             throws SQLException {
-        List<TableColumn> places = Dialect.of(connection) == Dialect.POSTGRESQL
-                ? ask(connection, POSTGRESQL, schema, table, column)
-                : ask(connection, MYSQL_SELECT + MYSQL_NAMED, schema, schema, table, table, column);
-        return schema == null ? places
-                : places.stream().map(TableColumn::asOwn).toList();
+        List<TableColumn> found;
+        if (Dialect.of(connection) == Dialect.POSTGRESQL) {
+            found = ask(connection, POSTGRESQL, schema, table, column);
+        } else {
+            found = ask(connection, MYSQL_SELECT + MYSQL_NAMED, schema, schema, table, table, column);
+        }
+        return schema == null ? found : found.stream().map(TableColumn::asOwn).toList();
     }
 
-    static List<TableColumn> textPlaces(Connection connection) throws SQLException {
+    /** Finds every column that could name a file. */
+    static List<TableColumn> textColumns(Connection connection) throws SQLException {
         return switch (Dialect.of(connection)) {
             case POSTGRESQL -> ask(connection, POSTGRESQL, null, null, null);
             case MYSQL -> ask(connection, MYSQL_SELECT + MYSQL_TEXTS);
@@ -117,9 +138,17 @@ public final class Catalog {
     }
 
     private static List<TableColumn> ask(Connection connection, String sql, Object... arguments) throws SQLException {
-        return Dialect.query(connection, sql, arguments).stream()
-                .map(row -> new TableColumn(row.get(0), row.get(1), row.get(2), row.get(3), row.get(4) != null,
-                        row.get(5), Objects.requireNonNullElse(row.get(6), row.get(2))))
-                .toList();
+        return Dialect.query(connection, sql, arguments).stream().map(Catalog::columnOf).toList();
+    }
+
+    private static TableColumn columnOf(List<String> row) {
+        String label = row.get(0);
+        String table = row.get(1);
+        String value = row.get(2);
+        String obstacle = row.get(3);
+        boolean isOwn = row.get(4) != null;
+        String category = row.get(5);
+        String text = Objects.requireNonNullElse(row.get(6), value);
+        return new TableColumn(label, table, value, obstacle, isOwn, category, text);
     }
 }

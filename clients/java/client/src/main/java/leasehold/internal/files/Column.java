@@ -3,13 +3,10 @@ package leasehold.internal.files;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -19,7 +16,6 @@ import java.util.stream.Stream;
 import leasehold.LeaseException;
 import leasehold.internal.files.Catalog.TableColumn;
 import leasehold.internal.jdbc.Dialect;
-import leasehold.internal.jdbc.Rows;
 import leasehold.internal.link.Wire;
 import leasehold.internal.text.Say;
 
@@ -31,26 +27,23 @@ import leasehold.internal.text.Say;
  * @param key turns a value into its key, or is null
  */
 public record Column(String table, String column, boolean contains, UnaryOperator<String> key) {
-    /** For more, one pass over the column is cheaper than many that may lack an index. */
-    private static final int NAMES_PER_QUERY = 1000;
-    /** The server reads each text once for each. For more, we search it faster ourselves. */
+    /** For more keys, one pass over the column is cheaper than many lookups that may lack an index. */
+    private static final int KEYS_PER_LOOKUP = 1000;
+    /** The server reads each text once for each pattern. For more patterns, the client searches faster. */
     private static final int PATTERNS_PER_QUERY = 10;
-    /** MySQL's errors for a key that an older column could not even hold. */
-    private static final List<Integer> NOT_IN_CHARSET = List.of(1267, 1270, 1271, 3988);
-    /** In a key, a sign that the key function has not finished with a URL. */
+    /** In a key, this shows that the key function has not fully decoded a URL. */
     private static final Pattern UNDECODED = Pattern.compile("[%&+?#\\\\]|//");
-    private static final int SAMPLE = 20;
-    private static final String NOT_UTF8 = "22021";
+    private static final int SAMPLE_ROWS = 20;
 
     /**
-     * The store should have each key. A possible key keeps a file if there is one, and so does a name in a text. The
-     * key function has left a foreign value to another store.
+     * The store should have a key. A possible key keeps a file if there is one, and so does a name in a text. A foreign
+     * value belongs to another store. For an unchecked column, the value is the obstacle.
      */
-    enum Sort { KEY, POSSIBLE_KEY, FOREIGN, TEXT, UNCHECKED }
+    enum UseType { KEY, POSSIBLE_KEY, FOREIGN, TEXT, UNCHECKED }
 
-    /** What the report learns from a column. */
+    /** Gets what a pass over the columns learns from each value. */
     interface Uses {
-        void add(Sort sort, String value, TableColumn place);
+        void add(UseType type, String value, TableColumn column);
     }
 
     public static Column named(String name, boolean contains, UnaryOperator<String> key) {
@@ -61,115 +54,149 @@ public record Column(String table, String column, boolean contains, UnaryOperato
         return new Column(name.substring(0, dot), name.substring(dot + 1), contains, key);
     }
 
-    /** Each of the keys that it has, with the first place. A lenient collation adds other spellings. */
+    /** Maps each key that a row names to the first column with it. A lenient collation adds other spellings. */
     public Map<String, String> find(Connection connection, List<String> keys, Scope scope) throws SQLException {
         Map<String, String> found = new HashMap<>();
-        for (TableColumn place : keys.isEmpty() ? List.<TableColumn>of() : select(connection, scope)) {
-            if (place.obstacle() == null) {
-                findIn(connection, place, keys, named -> found.putIfAbsent(named, place.label()));
+        if (keys.isEmpty()) {
+            return found;
+        }
+        for (TableColumn source : readable(connection, scope)) {
+            var reader = new ColumnReader(connection, source, keys);
+            Consumer<String> add = named -> found.putIfAbsent(named, source.label());
+            if (hasTexts(source)) {
+                var mentions = new Mentions(keys);
+                reader.texts(patternsFor(source, keys), text -> mentions.find(text).forEach(add));
+            }
+            if (hasKeys(source)) {
+                findInValues(reader, keys, add);
             }
         }
         return found;
     }
 
-    private void findIn(Connection connection, TableColumn place, List<String> keys, Consumer<String> each)
-            throws SQLException {
-        if (isText(place)) {
-            var mentions = new Mentions(keys);
-            List<String> patterns = keys.size() <= PATTERNS_PER_QUERY && !"bytes".equals(place.sort())
-                    ? keys.stream().map(Mentions::likePattern).distinct().toList() : List.of();
-            texts(connection, place, patterns, keys, text -> mentions.find(text).forEach(each));
+    private static List<String> patternsFor(TableColumn source, List<String> keys) {
+        if (keys.size() > PATTERNS_PER_QUERY || source.isBytes()) {
+            return List.of();
         }
-        if (isKey(place) && key == null && keys.size() <= NAMES_PER_QUERY) {
-            matches(connection, place, keys).forEach(each);
-        } else if (isKey(place)) { // LIKE cannot narrow the rows, because a key function may decode a value in any way
-            Set<String> asked = new HashSet<>(keys);
-            var mentions = new Mentions(key == null ? List.of() : keys);
-            values(connection, place, "", keys, value -> {
-                String named = keyIn(value);
-                Stream.of(value, named).filter(asked::contains).forEach(each);
-                if (key != null && (named == null ? key instanceof UrlKey : UNDECODED.matcher(named).find())) {
-                    mentions.find(value).forEach(each);
-                }
-            });
-        }
+        return keys.stream().map(Mentions::likePattern).distinct().toList();
     }
 
-    /** All that {@link #find} could find, in one pass. */
+    /** LIKE cannot narrow the rows for a key function, because the function may decode a value in any way. */
+    private void findInValues(ColumnReader reader, List<String> keys, Consumer<String> each) throws SQLException {
+        if (key == null && keys.size() <= KEYS_PER_LOOKUP) {
+            reader.valuesEqualTo(keys).forEach(each);
+            return;
+        }
+        Set<String> wanted = new HashSet<>(keys);
+        var mentions = new Mentions(key == null ? List.of() : keys);
+        reader.values(value -> {
+            String named = keyIn(value);
+            Stream.of(value, named).filter(wanted::contains).forEach(each);
+            if (key != null && mayBeWrong(named)) {
+                mentions.find(value).forEach(each);
+            }
+        });
+    }
+
+    /** Tells whether the key function may have missed an encoding, or a base that the application has forgotten. */
+    private boolean mayBeWrong(String result) {
+        if (result == null) {
+            return key instanceof UrlKey;
+        }
+        return UNDECODED.matcher(result).find();
+    }
+
+    /** Reads in one pass all that {@link #find} could find. */
     void uses(Connection connection, Scope scope, Uses uses) throws SQLException {
-        for (TableColumn place : select(connection, scope)) {
-            if (place.obstacle() != null) {
-                uses.add(Sort.UNCHECKED, place.obstacle(), place);
+        for (TableColumn source : inScope(connection, scope)) {
+            if (source.obstacle() != null) {
+                uses.add(UseType.UNCHECKED, source.obstacle(), source);
                 continue;
             }
-            if (isText(place)) {
-                texts(connection, place, List.of(), List.of(), text -> uses.add(Sort.TEXT, text, place));
+            var reader = new ColumnReader(connection, source);
+            if (hasTexts(source)) {
+                reader.texts(List.of(), text -> uses.add(UseType.TEXT, text, source));
             }
-            if (isKey(place)) {
-                values(connection, place, "", List.of(), value -> {
-                    String named = Objects.toString(keyIn(value), "");
-                    uses.add(named.isEmpty() ? Sort.FOREIGN : Sort.KEY, named.isEmpty() ? value : named, place);
-                    if (!value.equals(named)) {
-                        uses.add(Sort.POSSIBLE_KEY, value, place);
-                    }
-                });
+            if (hasKeys(source)) {
+                reader.values(value -> addUses(value, source, uses));
             }
         }
     }
 
-    /** Some keys from both ends, because the oldest rows' files may be lost. */
+    private void addUses(String value, TableColumn source, Uses uses) {
+        String named = keyIn(value);
+        if (named == null || named.isEmpty()) {
+            uses.add(UseType.FOREIGN, value, source);
+        } else {
+            uses.add(UseType.KEY, named, source);
+        }
+        if (!value.equals(named)) {
+            uses.add(UseType.POSSIBLE_KEY, value, source);
+        }
+    }
+
+    /** Returns some keys from both ends of the column, because the oldest rows' files may be lost. */
     List<String> sample(Connection connection, Scope scope) throws SQLException {
-        List<String> found = new ArrayList<>();
-        for (TableColumn place : select(connection, scope)) {
-            if (place.obstacle() == null && !isText(place)) {
-                for (String order : List.of("", " ORDER BY 1", " ORDER BY 1 DESC")) {
-                    values(connection, place, order + " LIMIT " + SAMPLE, List.of(), found::add);
-                }
-            }
-        }
-        return found.stream().map(this::keyIn).filter(named -> named != null && !named.isEmpty()).toList();
-    }
-
-    /** The names that a store with this spelling may change. */
-    void unusual(Connection connection, Scope scope, Spelling spelling, Consumer<String> each) throws SQLException {
-        for (TableColumn place : select(connection, scope)) {
-            boolean hasNoPaths = "scalar".equals(place.sort()) || "bytes".equals(place.sort());
-            if (place.obstacle() != null || hasNoPaths || !isKey(place)) {
+        List<String> values = new ArrayList<>();
+        for (TableColumn source : readable(connection, scope)) {
+            if (hasTexts(source)) {
                 continue;
             }
+            for (String order : List.of("", " ORDER BY 1", " ORDER BY 1 DESC")) {
+                new ColumnReader(connection, source).values(order + " LIMIT " + SAMPLE_ROWS, values::add);
+            }
+        }
+        return values.stream().map(this::keyIn).filter(named -> named != null && !named.isEmpty()).toList();
+    }
+
+    /** Passes on the names that a store with this spelling may change. */
+    void unusualNames(Connection connection, Scope scope, Spelling spelling, Consumer<String> each)
+            throws SQLException {
+        for (TableColumn source : readable(connection, scope)) {
+            if (source.isScalar() || source.isBytes() || !hasKeys(source)) {
+                continue;
+            }
+            var reader = new ColumnReader(connection, source);
             if (key != null || spelling == Spelling.ANY) {
-                values(connection, place, "", List.of(),
-                        value -> Optional.ofNullable(keyIn(value)).filter(spelling::mayChange).ifPresent(each));
+                reader.values(value -> Optional.ofNullable(keyIn(value)).filter(spelling::mayChange).ifPresent(each));
             } else {
-                untidy(connection, place, each);
+                reader.untidyValues(each);
             }
         }
     }
 
-    boolean isText(TableColumn place) {
-        return contains || "compound".equals(place.sort());
+    boolean hasTexts(TableColumn source) {
+        return contains || source.isCompound();
     }
 
-    /** A key function gets a compound value whole. */
-    private boolean isKey(TableColumn place) {
-        return key != null || !isText(place);
+    /** A compound value is both a text and a key if there is a key function, which gets the whole value. */
+    private boolean hasKeys(TableColumn source) {
+        return key != null || !hasTexts(source);
     }
 
-    private List<TableColumn> select(Connection connection, Scope scope) throws SQLException {
-        List<TableColumn> places = scope.select(table + "." + column, places(connection));
-        places.stream().filter(one -> contains && "scalar".equals(one.sort()) && one.text().equals(one.value()))
-                .forEach(one -> Scope.warnOnce(Say.COLUMN_NOT_TEXTUAL.of(one.label())));
-        return places;
+    private List<TableColumn> readable(Connection connection, Scope scope) throws SQLException {
+        return inScope(connection, scope).stream().filter(source -> source.obstacle() == null).toList();
     }
 
-    /** The catalog lacks an entity's subselect, and the test kit's H2. */
-    List<TableColumn> places(Connection connection) throws SQLException {
+    private List<TableColumn> inScope(Connection connection, Scope scope) throws SQLException {
+        List<TableColumn> sources = scope.select(table + "." + column, inAllSchemas(connection));
+        for (TableColumn source : sources) {
+            boolean mayHaveLargeObject = !source.text().equals(source.value());
+            if (contains && source.isScalar() && !mayHaveLargeObject) {
+                Scope.warnOnce(Say.COLUMN_NOT_TEXTUAL.of(source.label()));
+            }
+        }
+        return sources;
+    }
+
+    /** The catalog is not asked about an entity's subselect, or on the test kit's H2. */
+    List<TableColumn> inAllSchemas(Connection connection) throws SQLException {
         if (table.strip().startsWith("(") || Dialect.of(connection) == Dialect.OTHER) {
             return List.of(new TableColumn(table + "." + column, table + " t", column, null, true));
         }
         String[] parts = unquoted(table).split("\\.");
-        return Catalog.placesOf(connection, parts.length > 1 ? parts[parts.length - 2] : null, parts[parts.length - 1],
-                unquoted(column));
+        String schema = parts.length > 1 ? parts[parts.length - 2] : null;
+        return Catalog.findColumns(connection, schema, parts[parts.length - 1], unquoted(column));
     }
 
     private String keyIn(String value) {
@@ -183,69 +210,5 @@ public record Column(String table, String column, boolean contains, UnaryOperato
 
     private static String unquoted(String name) {
         return name.replaceAll("[\"`]", "");
-    }
-
-    private static void values(Connection connection, TableColumn place, String end, List<String> keys,
-            Consumer<String> each) throws SQLException {
-        read(connection, place, place.value(), place.value() + " IS NOT NULL" + end, List.of(), keys, each);
-    }
-
-    /** Those that match one of the LIKE patterns, or all. */
-    private static void texts(Connection connection, TableColumn place, List<String> patterns, List<String> keys,
-            Consumer<String> each) throws SQLException {
-        String condition = patterns.isEmpty() ? place.value() + " IS NOT NULL"
-                : String.join(" OR ", Collections.nCopies(patterns.size(), place.text() + " LIKE ?"));
-        read(connection, place, place.text(), condition, patterns, keys, each);
-    }
-
-    /** On PostgreSQL, a lenient collation has no LIKE. */
-    private static void untidy(Connection connection, TableColumn place, Consumer<String> each) throws SQLException {
-        String compared = place.value() + (Dialect.of(connection) == Dialect.POSTGRESQL ? "::text COLLATE \"C\"" : "");
-        List<String> patterns = Spelling.UNTIDY_PATTERNS;
-        String condition = String.join(" OR ", Collections.nCopies(patterns.size(), compared + " LIKE ? ESCAPE '!'"));
-        read(connection, place, place.value(), condition, patterns, List.of(), each);
-    }
-
-    private static void read(Connection connection, TableColumn place, String selected, String condition,
-            List<String> patterns, List<String> keys, Consumer<String> each) throws SQLException {
-        boolean isBytes = "bytes".equals(place.sort()); // a driver would replace what is not UTF-8
-        boolean isAscii = String.join("", keys).chars().allMatch(one -> one < 128);
-        String sql = "SELECT " + (isBytes ? "HEX(" + selected + ")" : selected) + " FROM " + place.table();
-        String refusal = Say.COLUMN_UNCHECKED.of(place.label(), Say.COLUMN_NOT_TEXT.of());
-        try {
-            Rows.each(connection, sql + " WHERE " + condition, stored -> {
-                String value = isBytes && stored != null ? Mentions.textIn(HexFormat.of().parseHex(stored), isAscii)
-                        : stored;
-                if (value == null) {
-                    throw new LeaseException(refusal);
-                }
-                if (!value.isEmpty()) {
-                    each.accept(value);
-                }
-                return true;
-            }, patterns.toArray());
-        } catch (SQLException error) {
-            if (NOT_UTF8.equals(error.getSQLState())) {
-                throw new LeaseException(refusal, error);
-            }
-            throw error;
-        }
-    }
-
-    private static List<String> matches(Connection connection, TableColumn place, List<String> keys) throws SQLException {
-        String sql = "SELECT " + place.value() + " FROM " + place.table() + " WHERE " + place.value() + " IN ("
-                + String.join(", ", Collections.nCopies(keys.size(), "?")) + ")";
-        try {
-            return Dialect.query(connection, sql, keys.toArray()).stream().map(row -> row.get(0)).toList();
-        } catch (SQLException error) {
-            if (!NOT_IN_CHARSET.contains(error.getErrorCode())) {
-                throw error;
-            }
-        }
-        List<String> found = new ArrayList<>();
-        for (String one : keys.size() > 1 ? keys : List.<String>of()) {
-            found.addAll(matches(connection, place, List.of(one)));
-        }
-        return found;
     }
 }

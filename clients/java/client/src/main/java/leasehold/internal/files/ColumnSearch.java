@@ -41,13 +41,13 @@ final class ColumnSearch {
     void run(Consumer<Finding> out, Consumer<String> progress) throws Exception {
         List<TableColumn> places = new ArrayList<>();
         Set<String> declared = new HashSet<>();
-        context.database().inTransaction(connection -> {
-            places.addAll(Catalog.textPlaces(connection));
-            for (Column column : context.declared().columns()) {
-                column.places(connection).forEach(place -> declared.add(place.label()));
+        context.database.inTransaction(connection -> {
+            places.addAll(Catalog.textColumns(connection));
+            for (Column column : context.references.columns()) {
+                column.inAllSchemas(connection).forEach(place -> declared.add(place.label()));
             }
         });
-        places.removeIf(place -> declared.contains(place.label()) || context.declared().scope().ignores(place));
+        places.removeIf(place -> declared.contains(place.label()) || context.references.scope().ignores(place));
         long end = Link.now() + TOTAL_S * 1000L;
         for (int i = 0; i < places.size(); i++) {
             progress.accept("searching column " + (i + 1) + " of " + places.size());
@@ -77,7 +77,7 @@ final class ColumnSearch {
         void run(Consumer<Finding> out) throws Exception {
             String sql = "SELECT " + place.text() + " FROM " + place.table() + " LIMIT " + (ROWS_MAX + 1);
             try {
-                context.database().inTransaction(connection -> Rows.each(connection, sql, this::read));
+                context.database.inTransaction(connection -> Rows.each(connection, sql, this::read));
             } catch (SQLException error) {
                 obstacle = obstacle != null ? obstacle : error.getMessage();
             }

@@ -1,71 +1,110 @@
 package leasehold.internal.files;
 
 import java.io.UncheckedIOException;
-import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import leasehold.Handler;
 import leasehold.LeaseException;
-import leasehold.Outbox;
 import leasehold.Store;
+import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.text.Say;
 
-/** A Deleter's parts, for its report, its restore and its erasure. */
-public record DeleterContext(String kind, Outbox outbox, Store store, Quarantine quarantine, Database database, Check check,
-        Declared declared, boolean hasQuarantine) implements StoreCheck.Evidence {
-    /** The most keys that are in memory for the search, or for a restore's pass over the columns. */
-    static final int PAGE = 100_000;
+/** The store and the database of one kind, as one batch, report, restore or erasure uses them. */
+public final class DeleterContext implements StoreCheck.Evidence {
+    /** The most keys that one pass over the columns looks for. */
+    static final int KEYS_IN_MEMORY = 100_000;
 
-    /** The columns of the check, if it tells them, and the rest of it. */
-    public record Declared(List<Column> columns, Scope scope, Check rest) {}
+    final OutboxDatabase database;
+    final References references;
+    final Quarantine quarantine;
+    final boolean hasQuarantine;
+    final Store store;
+    final String kind;
+    final OutboxTable table;
+    private Aliases aliases;
 
-    public interface Database {
-        void inTransaction(Handler<Connection, Exception> work) throws Exception;
+    public DeleterContext(OutboxDatabase database, References references, Quarantine quarantine,
+            boolean hasQuarantine) {
+        this.database = database;
+        this.references = references;
+        this.quarantine = quarantine;
+        this.hasQuarantine = hasQuarantine;
+        store = quarantine.store;
+        kind = database.kind();
+        table = database.table();
     }
 
-    public interface Check {
-        /** Each key that the worker would keep, with the reason or null. */
-        Map<String, String> findUsed(List<String> keys) throws Exception;
+    /** Reads all links of the store, and all unusual names in the columns. */
+    public Aliases survey() throws Exception {
+        var surveyed = new Aliases(store, references);
+        Spelling spelling = Spelling.of(store);
+        if (spelling != Spelling.EXACT && !references.columns().isEmpty()) {
+            database.inTransaction(connection -> {
+                for (Column column : references.columns()) {
+                    column.unusualNames(connection, references.scope(), spelling, surveyed::learn);
+                }
+            });
+        }
+        return surveyed;
     }
 
+    public void useAliases(Aliases surveyed) {
+        aliases = surveyed;
+    }
+
+    /** A context that has got no aliases surveys them when it first needs them. */
+    public Aliases aliases() throws Exception {
+        if (aliases == null) {
+            aliases = survey();
+        }
+        return aliases;
+    }
+
+    /** Returns each key that the worker would keep, with the reason or null. */
+    Map<String, String> findUsed(List<String> keys) throws Exception {
+        Map<String, String> used = new HashMap<>();
+        int pageSize = references.areDeclared() ? keys.size() : Usage.KEYS_PER_QUESTION;
+        for (List<String> page : Spool.pages(keys, pageSize)) {
+            Aliases known = aliases();
+            used.putAll(database.query(connection -> known.findUsed(connection, page)));
+        }
+        return used;
+    }
+
+    /** It leaves out placeholders, which may be served from elsewhere. */
     @Override
     public List<String> sample() throws Exception {
         List<String> keys = new ArrayList<>();
-        for (Column column : declared.columns()) {
-            database.inTransaction(connection -> keys.addAll(column.sample(connection, declared.scope())));
+        for (Column column : references.columns()) {
+            keys.addAll(database.query(connection -> column.sample(connection, references.scope())));
         }
-        keys.removeAll(declared.rest().findUsed(keys).keySet()); // a placeholder may be served from elsewhere
+        keys.removeAll(references.namedInCode().apply(keys).keySet());
         return keys;
     }
 
     @Override
     public boolean haveBegun(List<String> keys) throws Exception {
-        boolean[] answer = new boolean[1];
-        database.inTransaction(connection -> answer[0] = outbox.table().haveBegun(connection, kind, keys));
-        return answer[0];
+        return database.query(connection -> table.haveBegun(connection, kind, keys));
     }
 
-    /** That of one queued file, or those of all if the key is null. */
+    /** Returns the successor of one queued file, or those of all queued files if the key is null. */
     Map<String, String> successors(String key) throws Exception {
-        Map<String, String> found = new HashMap<>();
-        database.inTransaction(connection -> found.putAll(outbox.table().successors(connection, kind, key)));
-        return found;
+        return database.query(connection -> table.successors(connection, kind, key));
     }
 
-    void list(String folder, Consumer<Store.Listed> each, BiConsumer<String, Exception> skip)
+    void list(String folder, Consumer<Store.Listed> each, BiConsumer<String, Exception> onUnreadable)
             throws InterruptedException {
         try {
-            if (store instanceof FolderStore own) {
-                own.list(folder, each, skip);
+            if (store instanceof FolderStore folderStore) {
+                folderStore.list(folder, each, onUnreadable);
             } else {
                 store.list(folder, each);
             }
-        } catch (InterruptedException | UncheckedIOException own) {
-            throw own;
+        } catch (InterruptedException | UncheckedIOException notOfTheStore) {
+            throw notOfTheStore;
         } catch (Exception error) {
             throw new LeaseException(Say.STORE_UNLISTED.of(error), error);
         }

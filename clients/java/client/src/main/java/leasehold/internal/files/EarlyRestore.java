@@ -1,6 +1,5 @@
 package leasehold.internal.files;
 
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import leasehold.Finding;
@@ -11,44 +10,52 @@ import leasehold.internal.link.Link;
  * due before them. An idle worker gets their items at once.
  */
 public final class EarlyRestore {
-    private static final long LOOK_MS = 2000;
-    private static final long REST_MAX_MS = 5000;
+    /** The searches take at most a fifth of one thread's time, unless the database is very slow. */
+    private static final long INTERVAL_FACTOR = 4;
+    private static final long INTERVAL_MIN_MS = 2000;
+    private static final long INTERVAL_MAX_MS = 5000;
     private static final long IDLE_MS = 10_000;
 
     private long askedAt = -IDLE_MS;
     private long dueAt;
 
+    /** The worker asks before each key, so a long pause between two calls means that it was idle. */
     public synchronized boolean isDue() {
         long now = Link.now();
         boolean wasIdle = now - askedAt >= IDLE_MS;
         boolean isDue = now >= dueAt;
         askedAt = now;
         if (wasIdle || isDue) {
-            dueAt = now + LOOK_MS;
+            dueAt = now + INTERVAL_MIN_MS;
         }
         return isDue && !wasIdle;
     }
 
-    /** Returns how many are back. The looks take a fifth of one thread's time, unless the database is very slow. */
-    public long restore(DeleterContext context, List<String> ownKeys) throws InterruptedException {
+    /** Returns the number of restored files. It leaves the keys of the present batch to that batch. */
+    public int run(DeleterContext context, List<String> batchKeys) throws InterruptedException {
         long began = Link.now();
-        List<String> wanted = new ArrayList<>();
+        String kind = context.kind;
+        int restored = 0;
         try {
-            context.database().inTransaction(one -> wanted.addAll(context.outbox().table().wantedBack(one, context.kind())));
-            wanted.removeAll(Set.copyOf(ownKeys));
-            List<Finding> findings = new Restore(context).ifUsed(wanted);
-            findings.forEach(one -> Link.LOG.info("{}/{} ahead of its turn: {}: {}", context.kind(), one.subject(),
-                    one.type(), one.detail()));
-            return findings.stream().filter(one -> one.type().equals("restored")).count();
+            List<String> wanted = context.database.query(connection -> context.table.wantedBack(connection, kind));
+            wanted.removeAll(Set.copyOf(batchKeys));
+            for (Finding line : new Restore(context).restoreUsed(wanted)) {
+                Link.LOG.info("{}/{} ahead of its turn: {}: {}", kind, line.subject(), line.type(), line.detail());
+                if (line.type().equals("restored")) {
+                    restored++;
+                }
+            }
         } catch (InterruptedException interrupt) {
             throw interrupt;
         } catch (Exception error) {
-            Link.LOG.warn("{}: files that are wanted back wait for their turn: {}", context.kind(), error.toString());
-            return 0;
-        } finally {
-            synchronized (this) {
-                dueAt = Link.now() + Math.min(Math.max(LOOK_MS, 4 * (Link.now() - began)), REST_MAX_MS);
-            }
+            Link.LOG.warn("{}: files that are wanted back wait for their turn: {}", kind, error.toString());
         }
+        scheduleNext(Link.now() - began);
+        return restored;
+    }
+
+    private synchronized void scheduleNext(long searchMs) {
+        long intervalMs = Math.max(INTERVAL_MIN_MS, INTERVAL_FACTOR * searchMs);
+        dueAt = Link.now() + Math.min(intervalMs, INTERVAL_MAX_MS);
     }
 }

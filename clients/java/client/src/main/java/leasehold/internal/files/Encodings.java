@@ -4,6 +4,7 @@ import java.nio.charset.Charset;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Function;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
@@ -15,26 +16,29 @@ import leasehold.internal.text.Entities;
 final class Encodings {
     private record Encoding(char sign, Pattern escape, Function<MatchResult, String> meaning) {
         String decode(String text) {
-            return text.indexOf(sign) < 0 ? text
-                    : escape.matcher(text).replaceAll(meaning.andThen(Matcher::quoteReplacement));
+            if (text.indexOf(sign) < 0) {
+                return text;
+            }
+            return escape.matcher(text).replaceAll(meaning.andThen(Matcher::quoteReplacement));
         }
     }
 
     /** JSON within JSON has more backslashes. */
     private static final Encoding JSON = new Encoding('\\',
             Pattern.compile("\\\\++(?:u(\\p{XDigit}{4})|([/\"])|[nrt])"),
-            one -> one.group(1) != null ? Character.toString(Integer.parseInt(one.group(1), 16))
-                    : one.group(2) != null ? one.group(2) : " ");
+            Encodings::jsonCharacter);
     private static final Encoding HTML = new Encoding('&',
             Pattern.compile("&(?:#[xX]0*(\\p{XDigit}{1,7});?|#0*(\\d{1,8});?|([^\\t\\n\\f <&#;]{1,32};?))"),
-            one -> one.group(1) != null ? character(Integer.parseInt(one.group(1), 16))
-                    : one.group(2) != null ? character(Integer.parseInt(one.group(2))) : entity(one.group(3)));
+            Encodings::htmlCharacter);
     private static final Encoding URL = new Encoding('%', Pattern.compile("(?:%\\p{XDigit}{2})++"),
-            one -> unescaped(one.group()));
+            escapes -> urlCharacters(escapes.group()));
 
     private Encodings() {}
 
-    /** HTML can be escaped twice or have JSON in an attribute, and a URL can be a parameter of another. */
+    /**
+     * Returns the text, and what it becomes after each step of decoding. HTML can be escaped twice or have JSON in an
+     * attribute, and a URL can be a parameter of another URL.
+     */
     static List<String> readings(String value) {
         List<String> readings = new ArrayList<>(List.of(value));
         String text = value;
@@ -52,8 +56,28 @@ final class Encodings {
         return URL.decode(text);
     }
 
+    private static String jsonCharacter(MatchResult escape) {
+        String code = escape.group(1);
+        if (code != null) {
+            return Character.toString(Integer.parseInt(code, 16));
+        }
+        return Objects.requireNonNullElse(escape.group(2), " ");
+    }
+
+    private static String htmlCharacter(MatchResult escape) {
+        String hexadecimal = escape.group(1);
+        if (hexadecimal != null) {
+            return character(Integer.parseInt(hexadecimal, 16));
+        }
+        String decimal = escape.group(2);
+        if (decimal != null) {
+            return character(Integer.parseInt(decimal));
+        }
+        return entity(escape.group(3));
+    }
+
     /** Older Korean sites encode their URLs in EUC-KR. Escapes that are neither that nor UTF-8 stay. */
-    private static String unescaped(String escapes) {
+    private static String urlCharacters(String escapes) {
         byte[] bytes = HexFormat.of().parseHex(escapes.replace("%", ""));
         return Stream.of("UTF-8", "EUC-KR").filter(Charset::isSupported)
                 .map(name -> new String(bytes, Charset.forName(name))).filter(text -> !text.contains("\ufffd"))

@@ -25,41 +25,53 @@ public final class Erasure {
 
     private final DeleterContext context;
     private final String name;
-    /** The file's own, and then those to which it is a link. */
+    /** The file's own key, followed by its targets if the file is a link. */
     private final List<String> keys = new ArrayList<>();
+    /** The copies and versions that could not be deleted. */
     private final List<String> remaining = new ArrayList<>();
-    private Exception unlisted;
+    private Exception listingError;
 
     public Erasure(DeleterContext context, String name) {
         this.context = context;
         this.name = name;
-        keys.add(context.store().canonicalKey(name));
+        keys.add(context.store.canonicalKey(name));
     }
 
-    /** The record comes first, because a crash must not lose who asked. */
+    /** The record comes before the deletion, because a crash must not lose who asked. */
     public Finding run(String actor, String reason, Handler<String, Exception> after) throws Exception {
         if (actor.isBlank() || reason.isBlank()) {
             throw new IllegalArgumentException(Say.ERASE_NEEDS_ACTOR.of());
         }
         followLinks();
-        if (!isAnywhere() && versions().isEmpty() && !wasAskedFor()) {
+        if (!isAnywhere() && versions().isEmpty() && !isRepetition()) {
             return finding("failed", Say.NOTHING_TO_ERASE.of());
         }
-        String detail = note("deleted", Say.ERASED_BY.of(actor, reason));
+        String detail = Say.ERASED_BY.of(actor, reason);
+        recordFate("deleted", detail);
         try {
-            delete();
+            deleteFiles();
+            deleteVersions();
         } catch (Exception error) {
-            return finding("failed", note("kept", Say.ERASE_FAILED.of(actor, error)));
+            detail = Say.ERASE_FAILED.of(actor, error);
+            recordFate("kept", detail);
+            return finding("failed", detail);
         }
         if (!remaining.isEmpty()) {
-            detail = note("deleted", detail + "; " + Say.COPIES_REMAIN.of(String.join(", ", remaining)));
+            detail += "; " + Say.COPIES_REMAIN.of(String.join(", ", remaining));
+            recordFate("deleted", detail);
         }
+        return finish(detail, after);
+    }
+
+    /** Calls the application's hook, and tells the operator what is left to do. */
+    private Finding finish(String recorded, Handler<String, Exception> after) {
+        String detail = recorded;
         Map<String, String> used;
         try {
             for (String key : keys) {
                 after.handle(key);
             }
-            used = context.check().findUsed(keys);
+            used = context.findUsed(keys);
         } catch (Exception error) {
             return finding("failed", remaining.isEmpty() ? Say.ERASE_UNFINISHED.of(error) : detail);
         }
@@ -76,32 +88,40 @@ public final class Erasure {
     }
 
     private void followLinks() throws Exception {
-        for (int at = 0; at < keys.size(); at++) {
-            List<String> places = new ArrayList<>(context.quarantine().copiesOf(keys.get(at)));
-            places.add(keys.get(at));
+        for (int i = 0; i < keys.size(); i++) { // The list grows during the loop.
+            List<String> places = new ArrayList<>(context.quarantine.copiesOf(keys.get(i)));
+            places.add(keys.get(i));
             for (String place : places) {
-                String target = Links.targetOf(context.store(), place);
-                if (target != null && !Links.isFolder(target) && !keys.contains(target)) {
-                    (Links.isFileOfStore(target) ? keys : remaining).add(target);
+                String target = Links.targetOf(context.store, place);
+                if (target == null || Links.isFolder(target) || keys.contains(target)) {
+                    continue;
+                }
+                if (Links.isFileOfStore(target)) {
+                    keys.add(target);
+                } else {
+                    remaining.add(target);
                 }
             }
         }
     }
 
-    private void delete() throws Exception {
-        for (int round = 0; round < 2; round++) { // a worker may be moving it in either direction
-            for (int at = keys.size() - 1; at >= 0; at--) { // after a failure, a link still leads to what is left
-                context.store().delete(keys.get(at));
+    private void deleteFiles() throws Exception {
+        for (int round = 0; round < 2; round++) { // A worker may be moving the file in either direction.
+            for (int i = keys.size() - 1; i >= 0; i--) { // After a failure, a link must still lead to what is left.
+                context.store.delete(keys.get(i));
             }
-            context.quarantine().delete(copies());
+            context.quarantine.delete(copies());
         }
         if (isAnywhere()) {
             throw new IOException("the store still has it");
         }
+    }
+
+    private void deleteVersions() {
         List<Quarantine.Version> versions = versions();
         for (Quarantine.Version version : versions) {
             try {
-                context.store().deleteStoredVersion(version.key(), version.id());
+                context.store.deleteStoredVersion(version.key(), version.id());
             } catch (Exception error) {
                 Link.LOG.warn("version {} of {} was not deleted: {}", version.id(), version.key(), error.toString());
             }
@@ -112,41 +132,39 @@ public final class Erasure {
     }
 
     private List<String> copies() throws Exception {
-        List<String> copies = new ArrayList<>(context.quarantine().copiesOf(name));
+        List<String> copies = new ArrayList<>(context.quarantine.copiesOf(name));
         for (String target : keys.subList(1, keys.size())) {
-            copies.addAll(0, context.quarantine().copiesOf(target));
+            copies.addAll(0, context.quarantine.copiesOf(target));
         }
         return copies;
     }
 
     private boolean isAnywhere() throws Exception {
         for (String key : keys) {
-            if (context.store().exists(key)) {
+            if (context.store.exists(key)) {
                 return true;
             }
         }
         return !copies().isEmpty();
     }
 
-    /** A store without versions may refuse the question, so that is only mentioned. */
+    /** A store without versions may refuse the question, so an error here does not fail the erasure. */
     private List<Quarantine.Version> versions() {
         List<Quarantine.Version> versions = new ArrayList<>();
         try {
             for (String key : keys) {
-                versions.addAll(context.quarantine().versionsOf(key));
+                versions.addAll(context.quarantine.versionsOf(key));
             }
         } catch (Exception error) {
-            unlisted = error;
+            listingError = error;
         }
         return versions;
     }
 
-    /** A repetition calls the hook again. */
-    private boolean wasAskedFor() throws Exception {
-        boolean[] answer = new boolean[1];
-        context.database().inTransaction(connection ->
-                answer[0] = context.outbox().table().hasFate(connection, context.kind(), recordKey(keys.get(0))));
-        return answer[0];
+    /** An operator can repeat the erasure of a file that is gone, to call the hook again. */
+    private boolean isRepetition() throws Exception {
+        String recordKey = recordKey(keys.get(0));
+        return context.database.query(connection -> context.table.hasFate(connection, context.kind, recordKey));
     }
 
     private static String recordKey(String key) {
@@ -155,15 +173,14 @@ public final class Erasure {
         return cut.replaceAll("\ufffd+$", "");
     }
 
-    private String note(String fate, String text) throws Exception {
+    private void recordFate(String fate, String text) throws Exception {
         List<String> all = keys.stream().flatMap(key -> Stream.of(key, recordKey(key))).toList();
-        context.database().inTransaction(connection ->
-                context.outbox().table().remember(connection, context.kind(), all, fate, Wire.reason(text, REASON_MAX)));
-        return text;
+        context.database.inTransaction(connection ->
+                context.table.remember(connection, context.kind, all, fate, Wire.reason(text, REASON_MAX)));
     }
 
     private Finding finding(String outcome, String detail) {
-        String text = unlisted == null ? detail : Say.VERSIONS_UNCHECKED.of(detail, unlisted.getMessage());
+        String text = listingError == null ? detail : Say.VERSIONS_UNCHECKED.of(detail, listingError.getMessage());
         return new Finding(outcome, name, null, text);
     }
 }

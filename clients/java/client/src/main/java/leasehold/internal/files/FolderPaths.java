@@ -8,12 +8,15 @@ import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
 
-/** Which file of a folder a name means. The rules are in tests/clients/rules/paths.txt. */
+/** Tells which file of a folder a name means. The rules are in tests/clients/rules/paths.txt. */
 record FolderPaths(Path root) {
     /** Resolves dots, doubled slashes and links to folders. A link to a file is an object of its own. */
     String canonicalKey(String name) {
+        if (name.contains("://")) {
+            return name;
+        }
         try {
-            return name.contains("://") || !(Spelling.isUntidy(name) || isBehindLink(name)) ? name : resolved(name);
+            return Spelling.isUntidy(name) || isBehindLink(name) ? resolved(name) : name;
         } catch (InvalidPathException refusal) {
             return name;
         }
@@ -48,7 +51,8 @@ record FolderPaths(Path root) {
                 return key;
             }
         }
-        return parts.isEmpty() || parts.contains("..") ? name : relative; // its folder is on another volume
+        // The name leaves the root, as through a link to another volume.
+        return parts.isEmpty() || parts.contains("..") ? name : relative;
     }
 
     private boolean isBehindLink(String name) {
@@ -60,7 +64,7 @@ record FolderPaths(Path root) {
         return false;
     }
 
-    /** Null if the path is not below the folder. */
+    /** Returns null if the path is not below the root. */
     private String keyAt(Path path) {
         Path top = real(root);
         Path file = path.getParent() == null ? path : real(path.getParent()).resolve(path.getFileName()).normalize();

@@ -21,7 +21,7 @@ import leasehold.Store;
 import leasehold.internal.link.Link;
 import leasehold.internal.text.Say;
 
-/** See {@link Store#of}. */
+/** The store for a folder of a file system, which {@link Store#of} returns. */
 public record FolderStore(Path root) implements Store {
     @Override
     public void delete(String key) throws IOException {
@@ -35,7 +35,7 @@ public record FolderStore(Path root) implements Store {
             Files.readAttributes(pathOf(key), BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
             return !Files.isDirectory(pathOf(key));
         } catch (NoSuchFileException missing) {
-            root.toRealPath(); // a volume that is missing has not lost the file
+            root.toRealPath(); // A missing volume throws, because the file may still be on it.
             return false;
         }
     }
@@ -76,12 +76,12 @@ public record FolderStore(Path root) implements Store {
         return new FolderPaths(root.toAbsolutePath());
     }
 
-    /** Each link with its target, also those in the quarantine. The report names the folders that cannot be read. */
+    /** Passes on each link with its target, including quarantined links. It skips folders that cannot be read. */
     void links(BiConsumer<String, String> each) throws IOException {
         try {
             Path top = root.toRealPath();
-            walk(top, "", (name, error) -> { }, (file, facts) -> {
-                String target = facts.isSymbolicLink() ? paths().targetOf(keyOf(top, file)) : null;
+            walk(top, "", (name, error) -> { }, (file, attributes) -> {
+                String target = attributes.isSymbolicLink() ? paths().targetOf(keyOf(top, file)) : null;
                 if (target != null) {
                     String key = keyOf(top, file);
                     String place = Objects.toString(Quarantine.originalOf(key), key);
@@ -101,29 +101,29 @@ public record FolderStore(Path root) implements Store {
         }
     }
 
-    /** It goes on after an inner folder that cannot be read. */
-    void list(String folder, Consumer<Listed> each, BiConsumer<String, Exception> skip) throws IOException {
+    /** Lists the folder, and goes on after an inner folder that cannot be read. */
+    void list(String folder, Consumer<Listed> each, BiConsumer<String, Exception> onUnreadable) throws IOException {
         Path top = root.toRealPath();
-        walk(top, folder, skip, (file, facts) -> {
-            if (!facts.isSymbolicLink() || !Files.isDirectory(file)) {
-                each.accept(new Listed(keyOf(top, file), facts.size(), facts.lastModifiedTime().toInstant()));
+        walk(top, folder, onUnreadable, (file, attributes) -> {
+            if (!attributes.isSymbolicLink() || !Files.isDirectory(file)) {
+                each.accept(new Listed(keyOf(top, file), attributes.size(), attributes.lastModifiedTime().toInstant()));
             }
         });
     }
 
-    private static void walk(Path top, String folder, BiConsumer<String, Exception> skip,
+    private static void walk(Path top, String folder, BiConsumer<String, Exception> onUnreadable,
             BiConsumer<Path, BasicFileAttributes> each) throws IOException {
         Files.walkFileTree(top.resolve(folder), new SimpleFileVisitor<>() {
             @Override
-            public FileVisitResult visitFile(Path file, BasicFileAttributes facts) {
-                each.accept(file, facts);
+            public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) {
+                each.accept(file, attributes);
                 return FileVisitResult.CONTINUE;
             }
 
             @Override
             public FileVisitResult visitFileFailed(Path file, IOException error) throws IOException {
                 if (error instanceof AccessDeniedException && !file.equals(top.resolve(folder))) {
-                    skip.accept(keyOf(top, file) + "/", error);
+                    onUnreadable.accept(keyOf(top, file) + "/", error);
                 } else if (!(error instanceof NoSuchFileException)) {
                     throw error;
                 }
@@ -132,7 +132,7 @@ public record FolderStore(Path root) implements Store {
         });
     }
 
-    /** It changes if the store is exchanged under a running worker. */
+    /** Returns a value that changes if the store is exchanged under a running worker. */
     Object volume() {
         try {
             return Objects.toString(Files.readAttributes(root, BasicFileAttributes.class).fileKey());
@@ -141,7 +141,7 @@ public record FolderStore(Path root) implements Store {
         }
     }
 
-    /** Whether it looks as a mount point does without its volume. */
+    /** Tells whether the folder looks as a mount point does without its volume. */
     boolean isBlank() throws IOException {
         try (Stream<Path> entries = Files.list(root)) {
             return entries.allMatch(entry -> entry.endsWith("lost+found"));
@@ -150,6 +150,7 @@ public record FolderStore(Path root) implements Store {
         }
     }
 
+    /** Removes the folder of a quarantined copy once that folder is empty. */
     private void prune(String key) {
         if (key.startsWith(Quarantine.HIDDEN)) {
             try {

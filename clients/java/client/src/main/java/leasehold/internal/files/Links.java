@@ -7,12 +7,12 @@ import leasehold.Store;
 
 /** Follows symbolic links. Only a folder has any. */
 public final class Links {
-    /** So many links in a row are followed, which also ends a circle. */
+    /** At most this many links in a row are followed, because links can form a circle. */
     static final int MAX = 8;
 
     private Links() {}
 
-    /** The further objects that opening this key needs. The last one has the content. The store may be null. */
+    /** Returns the further objects that opening this key needs. The last has the content. The store may be null. */
     public static List<String> targetsOf(Store store, String key) {
         List<String> targets = new ArrayList<>();
         String target = targetOf(store, key);
@@ -23,7 +23,7 @@ public final class Links {
         return targets;
     }
 
-    /** Null unless this is a link. A folder's key ends with a slash, and a place outside is an absolute path. */
+    /** Returns a link's target, or null. A folder ends with a slash, and a place outside is an absolute path. */
     static String targetOf(Store store, String key) {
         return store instanceof FolderStore folder ? folder.paths().targetOf(key) : null;
     }

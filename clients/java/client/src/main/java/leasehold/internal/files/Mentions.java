@@ -42,7 +42,7 @@ public final class Mentions {
         }
     }
 
-    /** Null if a name could hide in these bytes. The rules are in tests/clients/rules/bytes.txt. */
+    /** Returns null if a name could hide in these bytes. The rules are in tests/clients/rules/bytes.txt. */
     public static String textIn(byte[] value, boolean areNamesAscii) {
         try {
             return StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(value)).toString();
@@ -52,7 +52,7 @@ public final class Mentions {
         }
     }
 
-    /** The name as it is looked for: up to its last word, if it has one. */
+    /** Returns the part of the name that is looked for. It ends with the name's last word, if there is one. */
     public static String stemOf(String name) {
         String text = plain(name);
         return lastWord(text).map(last -> text.substring(0, last.end())).orElse(text);
@@ -62,7 +62,7 @@ public final class Mentions {
         return WORD.matcher(text).results().reduce((earlier, later) -> later);
     }
 
-    /** Matches every text that mentions the name. */
+    /** Returns a LIKE pattern for every text that mentions the name. */
     public static String likePattern(String name) {
         return NEVER_ENCODED.matcher(Normalizer.normalize(name, Normalizer.Form.NFC)).results()
                 .map(run -> run.group() + "%").collect(Collectors.joining("", "%", ""));
@@ -75,7 +75,7 @@ public final class Mentions {
         return found;
     }
 
-    /** Each part of the text that could be a stem, by its last word and its length. */
+    /** Passes on each part of the text that could be a stem, by its last word and its length. */
     static void stemsIn(String value, Function<String, Set<Integer>> lengths, Set<String> wordless,
             Consumer<String> each) {
         for (String reading : Encodings.readings(value)) {
@@ -84,13 +84,17 @@ public final class Mentions {
             for (Matcher word = WORD.matcher(text); word.find();) {
                 for (int length : lengths.apply(word.group())) {
                     int start = word.end() - length;
-                    if (start == 0 || start > 0 && !(Character.isLetterOrDigit(text.codePointBefore(start))
-                            && Character.isLetterOrDigit(text.codePointAt(start)))) {
+                    if (start >= 0 && !isInsideWord(text, start)) {
                         each.accept(text.substring(start, word.end()));
                     }
                 }
             }
         }
+    }
+
+    private static boolean isInsideWord(String text, int index) {
+        return index > 0 && Character.isLetterOrDigit(text.codePointBefore(index))
+                && Character.isLetterOrDigit(text.codePointAt(index));
     }
 
     private static String plain(String text) {

@@ -1,41 +1,43 @@
 package leasehold.internal.files;
 
-import java.util.BitSet;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.MatchResult;
 
-/** As {@link Mentions}, for any number of names in fixed memory. It finds their stems, and a few others by chance. */
+/** Works as {@link Mentions} does, for any number of names in fixed memory. It finds their stems, and a few others. */
 public final class NameFilter {
-    /** With 16 MB and 10^7 names, one word in seven passes by chance. */
-    private static final int BITS = 1 << 27;
-    private static final int WORDS = 1 << 12;
+    /** The lengths of the names are kept for so many groups of last words. */
+    private static final int WORD_GROUPS = 1 << 12;
 
-    private final BitSet bits = new BitSet(BITS);
+    private final BloomFilter stemsAndWords = new BloomFilter();
     private final Map<Integer, Set<Integer>> lengths = new HashMap<>();
     private final Set<String> wordless = new HashSet<>();
 
     public void add(String stem) {
-        bits.set(bitOf(stem));
-        Mentions.lastWord(stem).ifPresentOrElse(last -> {
-            bits.set(bitOf(last.group()));
-            lengths.computeIfAbsent(bitOf(last.group()) % WORDS, any -> new HashSet<>()).add(stem.length());
-        }, () -> wordless.add(stem));
+        stemsAndWords.add(stem);
+        String word = Mentions.lastWord(stem).map(MatchResult::group).orElse(null);
+        if (word == null) {
+            wordless.add(stem);
+        } else {
+            stemsAndWords.add(word);
+            lengths.computeIfAbsent(groupOf(word), any -> new HashSet<>()).add(stem.length());
+        }
     }
 
     public Set<String> find(String value) {
         Set<String> found = new HashSet<>();
         Mentions.stemsIn(value, this::lengthsOf, wordless, found::add);
-        found.removeIf(stem -> !bits.get(bitOf(stem)));
+        found.removeIf(stem -> !stemsAndWords.mayHave(stem));
         return found;
     }
 
     private Set<Integer> lengthsOf(String word) {
-        return bits.get(bitOf(word)) ? lengths.getOrDefault(bitOf(word) % WORDS, Set.of()) : Set.of();
+        return stemsAndWords.mayHave(word) ? lengths.getOrDefault(groupOf(word), Set.of()) : Set.of();
     }
 
-    private static int bitOf(String text) {
-        return Math.floorMod(text.hashCode(), BITS);
+    private static int groupOf(String word) {
+        return Math.floorMod(word.hashCode(), WORD_GROUPS);
     }
 }

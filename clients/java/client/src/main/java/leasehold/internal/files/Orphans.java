@@ -9,14 +9,11 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
-import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import leasehold.Finding;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.text.Say;
@@ -25,167 +22,204 @@ import leasehold.internal.text.Say;
 final class Orphans implements Closeable {
     private static final int FOLDERS_MAX = 1000;
 
-    private interface Strays {
-        /** The doubt may be null. */
-        void take(String key, long size, String doubt) throws Exception;
+    /** An unused file is newer or older than the delay, or is leaving because it is queued or quarantined. */
+    enum Stage { NEW, OLD, LEAVING }
+
+    private record Unused(String key, long size, Stage stage) {
+        static Unused of(String[] row) {
+            return new Unused(row[0], Long.parseLong(row[1]), Stage.valueOf(row[2]));
+        }
+
+        Finding line(String type, String detail) {
+            return new Finding(type, key, size, detail);
+        }
     }
+
+    private record Value(String text, String column, boolean isUnmatched) {
+        static Value of(String[] row) {
+            return new Value(row[0], row[1], Boolean.parseBoolean(row[2]));
+        }
+    }
+
+    /** A file that is queued if its doubt is empty. */
+    private record Candidate(String key, long size, String doubt) {}
 
     private final DeleterContext context;
     private final Consumer<Finding> out;
-    private final Spool unnamed = new Spool();
+    private final Spool unused = new Spool();
     private final Spool values = new Spool();
-    private final Spool strays = new Spool();
-    private final DerivedFiles originals = new DerivedFiles();
-    private final Map<String, Long> used = new HashMap<>();
+    private final Spool candidates = new Spool();
+    private final DerivedFiles derived = new DerivedFiles();
+    private final Map<String, Long> usedByFolder = new HashMap<>();
 
     Orphans(DeleterContext context, Consumer<Finding> out) throws IOException {
         this.context = context;
         this.out = out;
     }
 
-    /** The age is old or new, or `leaving` for a file that is queued or quarantined already. */
-    void add(String key, long size, String age) {
-        unnamed.add(key, String.valueOf(size), age);
+    void addUnused(String key, long size, Stage stage) {
+        unused.add(key, String.valueOf(size), stage.name());
     }
 
-    /** A quarantined file whose purge is lost. */
-    void addCopy(String key, long size) {
-        strays.add(key, String.valueOf(size), "");
+    void addCopyWithoutPurge(String key, long size) {
+        candidates.add(key, String.valueOf(size), "");
     }
 
     void addUsed(String key) {
-        used.merge(folderOf(key, used.keySet()), 1L, Long::sum);
-        originals.add(key);
+        usedByFolder.merge(folderOf(key, usedByFolder.keySet()), 1L, Long::sum);
+        derived.addOriginal(key);
     }
 
-    /** It may come back, and would then need its thumbnails. */
-    void addQueued(String key) {
-        originals.add(key);
+    /** Keeps the thumbnails of a file that is unused, but may be used again. */
+    void protectDerived(String key) {
+        derived.addOriginal(key);
     }
 
-    /** A checked column's value that is more than a key of the store. An unmatched one leads to no file there. */
-    void addValue(String value, String label, boolean isUnmatched) {
-        values.add(value, label, String.valueOf(isUnmatched));
+    /** Adds a checked column's value that may hide a name. */
+    void addValue(String value, String column) {
+        values.add(value, column, "false");
     }
 
-    void judge(Aliases aliases) throws Exception {
-        List<String[]> page = new ArrayList<>();
-        unnamed.read(row -> {
-            if (page.add(row) && page.size() == DeleterContext.PAGE) {
-                judge(page, aliases);
+    /** Adds a checked column's value that leads to no file in the store. */
+    void addUnmatchedValue(String value, String column) {
+        values.add(value, column, "true");
+    }
+
+    /** Lists each unused file as mentioned, derived or an orphan. Call it after everything has been added. */
+    void classify(Aliases aliases) throws Exception {
+        unused.readPages(DeleterContext.KEYS_IN_MEMORY, Unused::of, page -> classifyPage(page, aliases));
+    }
+
+    private void classifyPage(List<Unused> page, Aliases aliases) throws Exception {
+        List<String> names = page.stream().map(Unused::key).toList();
+        Map<String, String> mentionedBy = findMentions(names);
+        Set<String> unmatchedBases = findUnmatchedBases(names);
+        Map<String, String> originals = derived.originalsOf(names);
+        for (Unused file : page) {
+            String column = mentionedBy.get(file.key);
+            boolean isLeaving = file.stage == Stage.LEAVING;
+            if (column != null) {
+                String detail = isLeaving ? Say.MENTIONED_BUT_LEAVING.of(column) : Say.MENTIONED_BY.of(column);
+                out.accept(file.line("mentioned", detail));
+            } else if (isLeaving) {
+                continue;
+            } else if (originals.containsKey(file.key)) {
+                out.accept(file.line("derived", Say.DERIVED_FROM.of(originals.get(file.key))));
+            } else if (file.stage == Stage.NEW) {
+                out.accept(file.line("orphan", "newer than the delay"));
+            } else {
+                out.accept(file.line("orphan", "older than the delay"));
+                candidates.add(file.key, String.valueOf(file.size), doubtAbout(file.key, aliases, unmatchedBases));
             }
-        });
-        if (!page.isEmpty()) {
-            judge(page, aliases);
         }
     }
 
-    private void judge(List<String[]> page, Aliases aliases) throws Exception {
-        List<String> names = page.stream().map(row -> row[0]).toList();
-        Map<String, String> derived = originals.find(names);
+    private String doubtAbout(String key, Aliases aliases, Set<String> unmatchedBases) {
+        if (!context.store.canonicalKey(key).equals(key)) {
+            return "the store opens another file under this name";
+        }
+        if (aliases.isTarget(key)) {
+            return "a link leads to it, and must be purged first";
+        }
+        if (unmatchedBases.contains(baseOf(key))) {
+            return "a row may name it in another spelling";
+        }
+        return "";
+    }
+
+    /** Maps each name that a value mentions to that value's column. */
+    private Map<String, String> findMentions(List<String> names) throws Exception {
         var mentions = new Mentions(names);
-        Set<String> withoutDoubt =
-                page.stream().map(row -> baseOf(row[0])).collect(Collectors.toCollection(HashSet::new));
-        Map<String, String> labels = new HashMap<>();
+        Map<String, String> columns = new HashMap<>();
         values.read(row -> {
-            mentions.find(row[0]).forEach(name -> labels.putIfAbsent(name, row[1]));
-            if (Boolean.parseBoolean(row[2])) {
-                Stream.of(row[0], row[0].split("[?#]", -1)[0]).flatMap(one -> Encodings.readings(one).stream())
-                        .forEach(text -> withoutDoubt.remove(baseOf(text)));
+            Value value = Value.of(row);
+            mentions.find(value.text).forEach(name -> columns.putIfAbsent(name, value.column));
+        });
+        return columns;
+    }
+
+    /** Returns the base names of these files with which an unmatched value ends. */
+    private Set<String> findUnmatchedBases(List<String> names) throws Exception {
+        Set<String> bases = names.stream().map(Orphans::baseOf).collect(Collectors.toSet());
+        Set<String> found = new HashSet<>();
+        values.read(row -> {
+            Value value = Value.of(row);
+            if (value.isUnmatched) {
+                String withoutQuery = value.text.split("[?#]", -1)[0];
+                List<String> readings = new ArrayList<>(Encodings.readings(value.text));
+                readings.addAll(Encodings.readings(withoutQuery));
+                readings.stream().map(Orphans::baseOf).filter(bases::contains).forEach(found::add);
             }
         });
-        for (String[] row : page) {
-            boolean isOld = row[2].equals("old");
-            boolean isLeaving = row[2].equals("leaving");
-            String label = labels.get(row[0]);
-            if (label != null) {
-                out.accept(new Finding("mentioned", row[0], Long.valueOf(row[1]),
-                        isLeaving ? Say.MENTIONED_BUT_LEAVING.of(label) : Say.MENTIONED_BY.of(label)));
-            }
-            if (label != null || isLeaving) {
-                continue;
-            }
-            if (derived.containsKey(row[0])) {
-                String detail = Say.DERIVED_FROM.of(derived.get(row[0]));
-                out.accept(new Finding("derived", row[0], Long.valueOf(row[1]), detail));
-                continue;
-            }
-            out.accept(new Finding("orphan", row[0], Long.valueOf(row[1]),
-                    isOld ? "older than the delay" : "newer than the delay"));
-            if (isOld && !context.store().canonicalKey(row[0]).equals(row[0])) {
-                strays.add(row[0], row[1], "the store opens another file under this name");
-            } else if (isOld && aliases.isTarget(row[0])) {
-                strays.add(row[0], row[1], "a link leads to it, and must be purged first");
-            } else if (isOld) {
-                strays.add(row[0], row[1],
-                        withoutDoubt.contains(baseOf(row[0])) ? "" : "a row may name it in another spelling");
-            }
-        }
-        page.clear();
+        return found;
     }
 
     /** Only the files in use tell to which folders the application uploads. */
     void byFolder(String prefix, Set<String> undeclared) throws Exception {
-        Map<String, LongSummaryStatistics> folders = new TreeMap<>();
-        under(prefix, undeclared, (key, size, doubt) -> {
-            if (doubt == null) {
-                folders.computeIfAbsent(folderOf(key, folders.keySet()), any -> new LongSummaryStatistics())
-                        .accept(size);
+        var folders = new Totals();
+        candidatesUnder(prefix, undeclared, candidate -> {
+            if (candidate.doubt.isEmpty()) {
+                folders.add(folderOf(candidate.key, folders.groups()), candidate.size);
             }
         });
-        folders.forEach((folder, sizes) -> {
-            long inUse = used.getOrDefault(folder, 0L);
-            out.accept(new Finding("folder", folder, sizes.getSum(), inUse > 0 && folder.endsWith("/")
-                    ? Say.FOLDER_OF_UPLOADS.of(sizes.getCount(), inUse)
-                    : Say.FOLDER_OF_OTHERS.of(sizes.getCount(), inUse)));
-        });
+        for (String folder : folders.groups()) {
+            long count = folders.count(folder);
+            long used = usedByFolder.getOrDefault(folder, 0L);
+            boolean hasUploads = used > 0 && folder.endsWith("/");
+            String detail = hasUploads ? Say.FOLDER_OF_UPLOADS.of(count, used) : Say.FOLDER_OF_OTHERS.of(count, used);
+            out.accept(new Finding("folder", folder, folders.size(folder), detail));
+        }
     }
 
     void queue(String prefix, Set<String> undeclared, Duration delay, LongPredicate confirm) throws Exception {
-        var queued = new LongSummaryStatistics();
-        under(prefix, undeclared, (key, size, doubt) -> {
-            if (doubt == null) {
-                queued.accept(size);
-            } else {
-                out.accept(new Finding("skipped", key, null, doubt));
-            }
-        });
-        long count = queued.getCount() > 0 && confirm.test(queued.getCount()) ? queued.getCount() : 0;
-        if (count > 0) {
-            List<String> keys = new ArrayList<>();
-            under(prefix, undeclared, (key, size, doubt) -> {
-                if (doubt == null && keys.add(key) && keys.size() == OutboxTable.KEYS_PER_CALL) {
-                    enqueue(keys, delay);
+        try (Spool keys = new Spool()) {
+            candidatesUnder(prefix, undeclared, candidate -> {
+                if (candidate.doubt.isEmpty()) {
+                    keys.add(candidate.key);
+                } else {
+                    out.accept(new Finding("skipped", candidate.key, null, candidate.doubt));
                 }
             });
-            enqueue(keys, delay);
+            long queued = 0;
+            if (keys.size() > 0 && confirm.test(keys.size())) {
+                keys.readPages(OutboxTable.KEYS_PER_CALL, row -> row[0], page -> enqueue(page, delay));
+                queued = keys.size();
+            }
+            out.accept(new Finding("total", "newly queued", null, String.valueOf(queued)));
         }
-        out.accept(new Finding("total", "newly queued", null, String.valueOf(count)));
     }
 
     @Override
     public void close() throws IOException {
-        for (Closeable spool : List.of(unnamed, values, strays, originals)) {
+        for (Closeable spool : List.of(unused, values, candidates, derived)) {
             spool.close();
         }
     }
 
     private void enqueue(List<String> keys, Duration delay) throws Exception {
-        context.database().inTransaction(connection -> context.outbox().enqueueAll(connection, keys, null, delay));
-        keys.clear();
+        OutboxDatabase database = context.database;
+        database.inTransaction(connection -> database.outbox().enqueueAll(connection, keys, null, delay));
     }
 
-    private void under(String prefix, Set<String> undeclared, Strays each) throws Exception {
-        strays.read(row -> {
-            if (row[0].startsWith(prefix)) {
-                each.take(row[0], Long.parseLong(row[1]), undeclared.contains(row[0]) ? "an undeclared column names it"
-                        : !row[2].isEmpty() ? row[2]
-                        : OutboxTable.isKey(row[0]) ? null : "the outbox cannot hold its key");
+    /** The undeclared names are those that were found in columns which the worker does not check. */
+    private void candidatesUnder(String prefix, Set<String> undeclared, Consumer<Candidate> each) throws Exception {
+        candidates.read(row -> {
+            String key = row[0];
+            long size = Long.parseLong(row[1]);
+            String doubt = row[2];
+            if (!key.startsWith(prefix)) {
+                return;
             }
+            if (undeclared.contains(key)) {
+                doubt = "an undeclared column names it";
+            } else if (doubt.isEmpty() && !OutboxTable.isKey(key)) {
+                doubt = "the outbox cannot hold its key";
+            }
+            each.accept(new Candidate(key, size, doubt));
         });
     }
 
-    /** The topmost. With a folder for each user, the rest are counted together. */
+    /** Returns the topmost folder. Folders beyond the limit are counted together. */
     private static String folderOf(String key, Set<String> known) {
         String folder = key.contains("/") ? key.substring(0, key.indexOf('/') + 1) : "(top)";
         return known.contains(folder) || known.size() < FOLDERS_MAX ? folder : "(others)";

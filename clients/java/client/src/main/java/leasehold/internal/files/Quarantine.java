@@ -32,30 +32,17 @@ public final class Quarantine {
             Pattern.quote(HIDDEN) + "(.+)/[0-9a-f]{32}|" + Pattern.quote(FOLDER) + "(.+)", Pattern.DOTALL);
     private static final SecureRandom RANDOM = new SecureRandom();
 
-    /**
-     * What a worker has decided for a key.
-     *
-     * @param reason may be null
-     * @param successor null, or the key for whose sake the file is kept and checked again later
-     * @param isLost the worker would have kept the file, but it is gone
-     */
-    public record Fate(String name, String reason, boolean needsPurge, String successor, boolean isLost) {
-        public Fate(String name, String reason, boolean needsPurge) {
-            this(name, reason, needsPurge, null, false);
-        }
-    }
-
     record Version(String key, String id) {}
 
-    private final Store store;
-    /** Whether a listing has found the first file that was moved. Null until then. */
+    final Store store;
+    /** Whether a listing has found the first file that was moved. It is null before that move. */
     private volatile Boolean canHide;
 
     public Quarantine(Store store) {
         this.store = store;
     }
 
-    /** Null unless the key is in the quarantine. */
+    /** Returns the key that a quarantined copy had before its move, or null for any other object. */
     public static String originalOf(String key) {
         Matcher found = COPY.matcher(key);
         return found.matches() ? Objects.requireNonNullElse(found.group(1), found.group(2)) : null;
@@ -67,7 +54,7 @@ public final class Quarantine {
         return HexFormat.of().formatHex(bytes);
     }
 
-    /** A copy never replaces a file that has its key now, and still waits for its purge. */
+    /** Brings a used file back. If a new file has the key by now, the quarantined copy waits for its purge. */
     public Fate keep(String key, String reason, boolean isPurge) throws Exception {
         List<String> copies = copiesOf(key);
         if (copies.isEmpty()) {
@@ -75,48 +62,51 @@ public final class Quarantine {
         }
         if (!store.exists(store.canonicalKey(key))) {
             bringBack(key, copies);
-            return new Fate("restored", reason, false);
+            return new Fate("restored", reason);
         }
         if (isPurge) {
             delete(copies);
+            return new Fate("kept", reason);
         }
-        return new Fate("kept", reason, !isPurge);
+        return new Fate("kept", reason).withPurge();
     }
 
-    /** The fate of a file in use that needs no move. */
+    /** Returns the fate of a file in use that needs no move. */
     public Fate leave(String key, String reason) throws InterruptedException {
         try {
-            if (store != null && !store.exists(store.canonicalKey(key)) && copiesOf(key).isEmpty()) {
-                return new Fate("kept", Say.FILE_LOST.of(Objects.toString(reason, "your check")), false, null, true);
+            if (!store.exists(store.canonicalKey(key)) && copiesOf(key).isEmpty()) {
+                return Fate.lost(Say.FILE_LOST.of(Objects.toString(reason, "your check")));
             }
         } catch (InterruptedException interrupt) {
             throw interrupt;
-        } catch (Exception error) { // the worker may only be allowed to delete
+        } catch (Exception error) { // The worker may only be allowed to delete.
             Link.LOG.debug("the store does not say whether it has {}: {}", key, error.toString());
         }
-        return new Fate("kept", reason, false);
+        return new Fate("kept", reason);
     }
 
+    /** Moves an unused file into the quarantine, or purges its copies there. */
     public Fate remove(String name, boolean isPurge) throws Exception {
         String key = store.canonicalKey(name);
         boolean isThere = store.exists(key);
         List<String> copies = copies(key, name);
         if (isPurge) {
             delete(copies);
-            return isThere ? new Fate("kept", "it is in the store again", false) : new Fate("deleted", null, false);
+            return isThere ? new Fate("kept", "it is in the store again") : Fate.DELETED;
         }
         if (isThere) {
             putAway(key, copies);
         }
-        return new Fate("quarantined", isThere || !copies.isEmpty() ? null : "the store did not have it", true);
+        String reason = isThere || !copies.isEmpty() ? null : "the store did not have it";
+        return new Fate("quarantined", reason).withPurge();
     }
 
-    /** The newest comes first. There are several only after a crash, or if two workers had the key. */
+    /** Lists the file's quarantined copies, newest first. Only a crash or a race of workers leaves several. */
     List<String> copiesOf(String name) throws Exception {
         return copies(store.canonicalKey(name), name);
     }
 
-    /** Those of the file, and of each copy that it has ever had. */
+    /** Lists the stored versions of the file, and of each copy that it has ever had. */
     Set<Version> versionsOf(String key) throws Exception {
         Set<Version> versions = new LinkedHashSet<>();
         for (String place : List.of(key, FOLDER + key, HIDDEN + key + "/")) {
@@ -129,14 +119,15 @@ public final class Quarantine {
         return versions;
     }
 
-    /** It takes the place of an older copy, so that two workers with one key never delete each other's. */
+    /** The file replaces an older copy, so that two workers with one key never delete each other's copies. */
     void putAway(String key, List<String> copies) throws Exception {
-        String plain = FOLDER + key;
-        String target = copies.stream().filter(one -> !one.equals(plain)).min(Comparator.naturalOrder())
-                .orElse(Boolean.FALSE.equals(canHide) ? plain : HIDDEN + key + "/" + token());
+        String guessable = FOLDER + key;
+        String newPlace = Boolean.FALSE.equals(canHide) ? guessable : HIDDEN + key + "/" + token();
+        String target = copies.stream().filter(copy -> !copy.equals(guessable)).min(Comparator.naturalOrder())
+                .orElse(newPlace);
         try {
             store.move(key, target);
-        } catch (NoSuchFileException missing) { // a store for keys without folders may not create any
+        } catch (NoSuchFileException missing) { // A store whose keys have no folders may be unable to create any.
             if (canHide != null || !store.exists(key)) {
                 throw missing;
             }
@@ -145,12 +136,12 @@ public final class Quarantine {
         if (canHide == null) {
             canHide = hiddenCopies(key).contains(target) || !store.exists(target);
         }
-        if (!canHide && !target.equals(plain)) {
+        if (!canHide && !target.equals(guessable)) {
             Link.LOG.warn(Say.QUARANTINE_GUESSABLE.of());
-            store.move(target, plain);
+            store.move(target, guessable);
         }
-        String kept = canHide ? target : plain;
-        delete(copies.stream().filter(one -> !one.equals(kept)).toList());
+        String kept = canHide ? target : guessable;
+        delete(copies.stream().filter(copy -> !copy.equals(kept)).toList());
     }
 
     /** A link comes back with the file to which it leads. */
@@ -178,7 +169,9 @@ public final class Quarantine {
     /** Up to release 0.7.0, a file that was named through a link to its folder was put away under that name. */
     private List<String> copies(String key, String name) throws Exception {
         List<String> copies = new ArrayList<>();
-        for (String spelled : name.equals(key) || Spelling.isUntidy(name) ? List.of(key) : List.of(key, name)) {
+        boolean hasOwnPlace = !name.equals(key) && !Spelling.isUntidy(name);
+        List<String> spellings = hasOwnPlace ? List.of(key, name) : List.of(key);
+        for (String spelled : spellings) {
             copies.addAll(hiddenCopies(spelled));
             if (store.exists(FOLDER + spelled)) {
                 copies.add(FOLDER + spelled);

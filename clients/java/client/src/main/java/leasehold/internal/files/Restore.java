@@ -4,66 +4,68 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
 import leasehold.Finding;
 import leasehold.TooLateException;
 import leasehold.internal.text.Say;
 
 /** Brings files back from the quarantine. It goes by the store, so it also works after a restore of the database. */
 public final class Restore {
+    /** The reason in the fate of a file that an operator has asked for. */
+    static final String NAMED_BY_OPERATOR = "an operator named it";
+
     private final DeleterContext context;
-    private final List<Finding> findings = new ArrayList<>();
 
     public Restore(DeleterContext context) {
         this.context = context;
     }
 
+    /** Restores the named files, and then every quarantined file that is in use. */
     public List<Finding> run(Collection<String> named) throws Exception {
+        List<Finding> findings = new ArrayList<>();
         for (String key : named) {
-            findings.add(restore(key, "an operator named it"));
+            findings.add(restore(key, NAMED_BY_OPERATOR));
         }
-        List<String> page = new ArrayList<>();
+        BiConsumer<String, Exception> onUnreadable =
+                (folder, error) -> findings.add(new Finding("failed", folder, null, Say.FOLDER_UNREADABLE.of(error)));
         try (Spool keys = new Spool()) {
-            context.list(Quarantine.FOLDER,
-                    copy -> Optional.ofNullable(Quarantine.originalOf(copy.key())).ifPresent(keys::add),
-                    (folder, error) -> findings.add(new Finding("failed", folder, null,
-                            Say.FOLDER_UNREADABLE.of(error))));
-            keys.read(row -> {
-                if (page.add(row[0]) && page.size() == DeleterContext.PAGE) {
-                    ifUsed(page);
-                    page.clear();
+            context.list(Quarantine.FOLDER, copy -> {
+                String original = Quarantine.originalOf(copy.key());
+                if (original != null) {
+                    keys.add(original);
                 }
-            });
+            }, onUnreadable);
+            keys.readPages(DeleterContext.KEYS_IN_MEMORY, row -> row[0], page -> findings.addAll(restoreUsed(page)));
         }
-        return ifUsed(page);
+        return findings;
     }
 
-    /** Returns all findings so far. */
-    List<Finding> ifUsed(List<String> page) throws Exception {
-        for (Map.Entry<String, String> used : new TreeMap<>(context.check().findUsed(page)).entrySet()) {
-            if (!context.store().exists(context.store().canonicalKey(used.getKey()))) {
+    List<Finding> restoreUsed(List<String> keys) throws Exception {
+        List<Finding> findings = new ArrayList<>();
+        for (Map.Entry<String, String> used : new TreeMap<>(context.findUsed(keys)).entrySet()) {
+            if (!context.store.exists(context.store.canonicalKey(used.getKey()))) {
                 findings.add(restore(used.getKey(), used.getValue()));
             }
         }
         return findings;
     }
 
-    /** The key's lock keeps a purge away meanwhile. */
+    /** The reference locks the key, which keeps a purge away during the move. */
     private Finding restore(String name, String reason) throws InterruptedException {
-        String key = context.store().canonicalKey(name);
+        String key = context.store.canonicalKey(name);
         try {
-            List<String> copies = context.quarantine().copiesOf(name);
+            List<String> copies = context.quarantine.copiesOf(name);
             if (copies.isEmpty()) {
                 return new Finding("failed", key, null, "it is not in the quarantine");
             }
-            if (context.store().exists(key)) {
+            if (context.store.exists(key)) {
                 return new Finding("failed", key, null, Say.KEY_TAKEN.of());
             }
-            context.database().inTransaction(connection -> {
-                context.outbox().reference(connection, key);
-                context.outbox().table().remember(connection, context.kind(), List.of(key), "restored", reason);
-                context.quarantine().bringBack(key, copies);
+            context.database.inTransaction(connection -> {
+                context.database.outbox().reference(connection, key);
+                context.table.remember(connection, context.kind, List.of(key), "restored", reason);
+                context.quarantine.bringBack(key, copies);
             });
             return new Finding("restored", key, null, reason == null ? "in use" : reason);
         } catch (TooLateException late) {

@@ -1,10 +1,10 @@
 package leasehold.internal.files;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import leasehold.LeaseException;
 import leasehold.internal.files.Catalog.TableColumn;
 import leasehold.internal.link.Link;
@@ -13,7 +13,9 @@ import leasehold.internal.text.Say;
 /**
  * Which tables of one name the check reads. The rules are in tests/clients/rules/places.txt.
  *
- * @param isStrict false for the settings of 0.5.0, which read no other schema and so cannot be stopped by one
+ * @param ignore patterns of the columns whose rows need no file
+ * @param isStrict whether an unreadable table in another schema stops the check. It must not stop an application with
+ *     the settings of release 0.5.0, which read no other schema
  */
 public record Scope(List<Pattern> ignore, boolean isStrict) {
     private static final Set<String> WARNED = ConcurrentHashMap.newKeySet();
@@ -23,28 +25,31 @@ public record Scope(List<Pattern> ignore, boolean isStrict) {
         return Pattern.compile(Pattern.quote(pattern).replace("*", "\\E.*\\Q"), Pattern.DOTALL);
     }
 
-    boolean ignores(TableColumn place) {
-        return ignore.stream().anyMatch(pattern -> pattern.matcher(place.label()).matches());
+    boolean ignores(TableColumn column) {
+        return ignore.stream().anyMatch(pattern -> pattern.matcher(column.label()).matches());
     }
 
-    /** The application's own come first. One that still has an obstacle is not to be read. */
+    /** Returns the application's own columns first. The caller must skip a column that has an obstacle. */
     public List<TableColumn> select(String name, List<TableColumn> found) {
         List<TableColumn> own = found.stream().filter(TableColumn::isOwn).toList();
-        List<TableColumn> places =
-                Stream.concat(own.stream(), found.stream().filter(one -> !one.isOwn() && !ignores(one))).toList();
-        if (places.isEmpty()) {
+        List<TableColumn> columns = new ArrayList<>(own);
+        found.stream().filter(column -> !column.isOwn() && !ignores(column)).forEach(columns::add);
+        if (columns.isEmpty()) {
             throw new LeaseException(Say.COLUMN_MISSING.of(name));
         }
-        for (TableColumn place : places.stream().filter(one -> one.obstacle() != null).toList()) {
-            if (place.isOwn()) {
-                throw new LeaseException(Say.COLUMN_UNCHECKED.of(place.label(), place.obstacle()));
+        for (TableColumn column : columns) {
+            if (column.obstacle() == null) {
+                continue;
+            }
+            if (column.isOwn()) {
+                throw new LeaseException(Say.COLUMN_UNCHECKED.of(column.label(), column.obstacle()));
             }
             if (isStrict || own.isEmpty()) {
-                throw new LeaseException(Say.OTHER_COLUMN_UNCHECKED.of(place.label(), place.obstacle()));
+                throw new LeaseException(Say.OTHER_COLUMN_UNCHECKED.of(column.label(), column.obstacle()));
             }
-            warnOnce(Say.OTHER_COLUMN_SKIPPED.of(place.label(), place.obstacle()));
+            warnOnce(Say.OTHER_COLUMN_SKIPPED.of(column.label(), column.obstacle()));
         }
-        return places;
+        return columns;
     }
 
     static void warnOnce(String warning) {

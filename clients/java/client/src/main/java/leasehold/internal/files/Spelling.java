@@ -6,11 +6,11 @@ import leasehold.Store;
 /** Which names a store may change before it opens a file. */
 enum Spelling {
     EXACT,
-    /** Only untidy ones, and those that lead through a link. */
+    /** The store changes only untidy names, and names that lead through a link. */
     PATHS,
     ANY;
 
-    /** What {@link #isUntidy} finds, for LIKE. */
+    /** These LIKE patterns match the names that {@link #isUntidy} accepts. */
     static final List<String> UNTIDY_PATTERNS = List.of(".%", "/%", "%.", "%/", "%./%", "%//%", "%\\%");
 
     static Spelling of(Store store) {
@@ -20,7 +20,7 @@ enum Spelling {
         try {
             Class<?> owner = store.getClass().getMethod("canonicalKey", String.class).getDeclaringClass();
             return owner == Store.class ? EXACT : ANY;
-        } catch (NoSuchMethodException hidden) { // as in a native image
+        } catch (NoSuchMethodException hidden) { // A native image may hide the method.
             return ANY;
         }
     }

@@ -12,9 +12,12 @@ import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Function;
 import leasehold.Handler;
 
-/** Rows of text in a temporary file. All are added, and then read any number of times. */
+/** Rows of text in a temporary file. All rows are added first, and can then be read any number of times. */
 final class Spool implements Closeable {
     private final FileChannel file = FileChannel.open(Files.createTempFile("leasehold", null), StandardOpenOption.READ,
             StandardOpenOption.WRITE, StandardOpenOption.DELETE_ON_CLOSE);
@@ -37,6 +40,10 @@ final class Spool implements Closeable {
         }
     }
 
+    long size() {
+        return rows;
+    }
+
     void read(Handler<String[], Exception> each) throws Exception {
         out.flush();
         var in = new DataInputStream(new BufferedInputStream(Channels.newInputStream(file.position(0))));
@@ -47,6 +54,28 @@ final class Spool implements Closeable {
             }
             each.handle(row);
         }
+    }
+
+    <T> void readPages(int size, Function<String[], T> parse, Handler<List<T>, Exception> each) throws Exception {
+        List<T> page = new ArrayList<>();
+        read(row -> {
+            page.add(parse.apply(row));
+            if (page.size() == size) {
+                each.handle(page);
+                page.clear();
+            }
+        });
+        if (!page.isEmpty()) {
+            each.handle(page);
+        }
+    }
+
+    static <T> List<List<T>> pages(List<T> items, int size) {
+        List<List<T>> pages = new ArrayList<>();
+        for (int start = 0; start < items.size(); start += size) {
+            pages.add(items.subList(start, Math.min(items.size(), start + size)));
+        }
+        return pages;
     }
 
     @Override

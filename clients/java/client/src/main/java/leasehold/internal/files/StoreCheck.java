@@ -9,16 +9,18 @@ import leasehold.internal.text.Say;
 
 /** Tests a worker's store before a deletion relies on it. The rules are in tests/clients/rules/stores.txt. */
 public final class StoreCheck {
-    private static final int KEYS_MAX = 20;
+    /** These limits bound the calls of the store that one check makes. */
+    private static final int DUE_KEYS_MAX = 20;
     private static final int SAMPLE_MAX = 100;
     private static final int ERRORS_MAX = 3;
-    private static final long AGAIN_MS = 300_000;
+    private static final long RETRY_MS = 300_000;
 
-    /** What the database knows. */
+    /** What the database knows about the store. */
     public interface Evidence {
-        /** Keys that the store should have. */
+        /** Returns some keys that the store should have. */
         List<String> sample() throws Exception;
 
+        /** Tells whether an earlier attempt has begun to delete all of these keys. */
         boolean haveBegun(List<String> keys) throws Exception;
     }
 
@@ -33,55 +35,56 @@ public final class StoreCheck {
 
     private final Store store;
     private final Quarantine quarantine;
-    private final boolean isOn;
-    private Object provedVolume;
-    private long silentUntil;
+    private final boolean hasQuarantine;
+    private Object passedVolume;
+    private long retryAt;
 
-    public StoreCheck(Store store, Quarantine quarantine, boolean isOn) {
-        this.store = store;
+    public StoreCheck(Quarantine quarantine, boolean hasQuarantine) {
+        store = quarantine.store;
         this.quarantine = quarantine;
-        this.isOn = isOn;
+        this.hasQuarantine = hasQuarantine;
     }
 
-    /** What is wrong with the store, or null. One file is proof: of the keys that are due, or of those in use. */
+    /** Returns what is wrong with the store, or null. One file that is due or in use shows that it is the right one. */
     public synchronized String fault(List<String> keys, Evidence evidence) throws Exception {
         Object volume = store instanceof FolderStore folder ? folder.volume() : store;
-        if (volume.equals(provedVolume) || Link.now() < silentUntil) {
+        if (volume.equals(passedVolume) || Link.now() < retryAt) {
             return null;
         }
         String found;
         List<String> used = List.of();
         try {
-            found = find(keys.stream().limit(KEYS_MAX).toList());
+            found = firstStored(keys.stream().limit(DUE_KEYS_MAX).toList());
             if (found == null) {
                 used = evidence.sample().stream().distinct().limit(SAMPLE_MAX).toList();
-                found = find(used);
+                found = firstStored(used);
             }
         } catch (CannotTell cause) {
             Link.LOG.info("the store was not tested, because it does not say whether a file exists: {}",
                     cause.getMessage());
-            silentUntil = Link.now() + AGAIN_MS;
+            retryAt = Link.now() + RETRY_MS;
             return null;
         }
         if (found == null && !used.isEmpty()) {
             return Say.WRONG_STORE.of(used.size(), used.get(0));
         }
-        if (found == null) { // an earlier attempt may have deleted the last file
-            return !keys.isEmpty() && store instanceof FolderStore folder && folder.isBlank() && !evidence.haveBegun(keys)
-                    ? Say.STORE_BLANK.of(keys.get(0)) : null;
+        if (found == null) {
+            boolean isBlank = !keys.isEmpty() && store instanceof FolderStore folder && folder.isBlank();
+            // An earlier attempt may have deleted the last file.
+            return isBlank && !evidence.haveBegun(keys) ? Say.STORE_BLANK.of(keys.get(0)) : null;
         }
-        String fault = isOn ? probe(found) : null;
-        provedVolume = fault == null ? volume : null;
+        String fault = hasQuarantine ? probe(found) : null;
+        passedVolume = fault == null ? volume : null;
         return fault;
     }
 
-    /** A store may refuse to look for a value that is no key. */
-    private String find(List<String> keys) throws CannotTell, InterruptedException {
+    /** Allows a few errors, because a store may refuse to look for a value that is no key. */
+    private String firstStored(List<String> keys) throws CannotTell, InterruptedException {
         int errors = 0;
         for (String name : keys) {
             try {
                 String key = store.canonicalKey(name);
-                if (store.exists(key) || isOn && !quarantine.copiesOf(key).isEmpty()) {
+                if (store.exists(key) || hasQuarantine && !quarantine.copiesOf(key).isEmpty()) {
                     return key;
                 }
             } catch (NoSuchFileException missing) {
@@ -89,7 +92,8 @@ public final class StoreCheck {
             } catch (InterruptedException interrupt) {
                 throw interrupt;
             } catch (Exception error) {
-                if (++errors == Math.min(ERRORS_MAX, keys.size())) {
+                errors++;
+                if (errors == Math.min(ERRORS_MAX, keys.size())) {
                     throw new CannotTell(error);
                 }
             }
@@ -97,7 +101,7 @@ public final class StoreCheck {
         return null;
     }
 
-    /** It lies beside a real file, because a policy may allow only some folders. */
+    /** Tests the quarantine with a file beside a real one, because a policy may allow only some folders. */
     private String probe(String beside) {
         String folder = beside.substring(0, beside.lastIndexOf('/') + 1);
         String key = store.canonicalKey(folder + ".leasehold-probe-" + Quarantine.token());

@@ -32,13 +32,13 @@ public record Successors(DeleterContext context, String key) {
     }
 
     private boolean isUsed(String successor) throws Exception {
-        return !context.check().findUsed(List.of(successor)).isEmpty();
+        return !context.findUsed(List.of(successor)).isEmpty();
     }
 
     private boolean isStored(String successor) throws Exception {
         try {
-            return Links.canOpen(context.store(), successor)
-                    || context.hasQuarantine() && !context.quarantine().copiesOf(successor).isEmpty();
+            return Links.canOpen(context.store, successor)
+                    || context.hasQuarantine && !context.quarantine.copiesOf(successor).isEmpty();
         } catch (InterruptedException interrupt) {
             throw interrupt;
         } catch (Exception refusal) {
@@ -49,10 +49,10 @@ public record Successors(DeleterContext context, String key) {
     /** Tells a name that the store refuses from a worker that may only delete, which cannot have a quarantine. */
     private boolean givesAnswers() throws Exception {
         try {
-            Links.canOpen(context.store(), key);
+            Links.canOpen(context.store, key);
             return true;
         } catch (Exception error) {
-            if (context.hasQuarantine() || error instanceof InterruptedException) {
+            if (context.hasQuarantine || error instanceof InterruptedException) {
                 throw error;
             }
             return false;
@@ -64,7 +64,7 @@ public record Successors(DeleterContext context, String key) {
         if (!folded(key).equals(folded(successor))) {
             return false;
         }
-        return context.store() instanceof FolderStore folder ? folder.isOneFile(key, successor) : context.store().exists(key);
+        return context.store instanceof FolderStore folder ? folder.isOneFile(key, successor) : context.store.exists(key);
     }
 
     private static List<String> folded(String name) {

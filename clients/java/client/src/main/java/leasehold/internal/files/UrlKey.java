@@ -1,5 +1,6 @@
 package leasehold.internal.files;
 
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
@@ -15,14 +16,19 @@ public final class UrlKey implements UnaryOperator<String> {
 
     private static final Pattern URL = Pattern.compile("(?:(?:[a-zA-Z][a-zA-Z0-9+.-]*:)?//([^/?#]*))?([^?#]*)");
 
-    private final List<Parts> bases;
+    /** The base with the longest path comes first, and so wins. */
+    private final List<Parts> bases = new ArrayList<>();
 
-    public UrlKey(List<String> all) {
-        bases = all.stream().map(UrlKey::partsOf).map(one -> new Parts(one.host, one.path.replaceAll("/+$", "") + "/"))
-                .sorted(Comparator.comparing(one -> -one.path.length())).toList();
-        if (!bases.stream().allMatch(one -> one.path.startsWith("/"))) {
-            throw new IllegalArgumentException(Say.URL_BASE_INVALID.of(String.join(", ", all)));
+    public UrlKey(List<String> given) {
+        for (String url : given) {
+            Parts base = partsOf(url);
+            String path = base.path.replaceAll("/+$", "") + "/";
+            if (!path.startsWith("/")) {
+                throw new IllegalArgumentException(Say.URL_BASE_INVALID.of(String.join(", ", given)));
+            }
+            bases.add(new Parts(base.host, path));
         }
+        bases.sort(Comparator.comparing(base -> -base.path.length()));
     }
 
     @Override
@@ -31,9 +37,14 @@ public final class UrlKey implements UnaryOperator<String> {
         if (url.host.isEmpty() && !url.path.startsWith("/")) {
             return value;
         }
-        return bases.stream().filter(base -> url.path.startsWith(base.path))
-                .filter(base -> url.host.isEmpty() || base.host.isEmpty() || base.host.equals(url.host)).findFirst()
-                .map(base -> url.path.substring(base.path.length())).filter(key -> !key.isEmpty()).orElse(null);
+        for (Parts base : bases) {
+            boolean isSameHost = url.host.isEmpty() || base.host.isEmpty() || base.host.equals(url.host);
+            if (isSameHost && url.path.startsWith(base.path)) {
+                String key = url.path.substring(base.path.length());
+                return key.isEmpty() ? null : key;
+            }
+        }
+        return null;
     }
 
     private static Parts partsOf(String url) {
