@@ -16,6 +16,7 @@ static const struct output_column columns[] = {
     {"fate", "FATE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},         {"decided_at", "WHEN", OUTPUT_TIME, OUTPUT_EVERYWHERE},
     {"due_at", "NEXT CHECK", OUTPUT_TIME, OUTPUT_EVERYWHERE}, {"key", "KEY", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"reason", "REASON", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"since_then", "SINCE THEN", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
 };
 
 struct dialect {
@@ -29,21 +30,33 @@ static const struct dialect dialects[] = {
                    "CAST($2 AS BINARY)"},
 };
 
+/* A fate is the last decision, which the outbox's row can show to be outdated. A purge is not news. On MySQL, a
+ * waiting row can have the serial 0. */
+static const char since_then[] =
+    "CASE WHEN f.fate IS NULL THEN NULL "
+    "WHEN i.due_at > '5000-01-01' THEN 'an operator has withdrawn it' "
+    "WHEN COALESCE(i.next_payload, i.payload) " OUTBOX_IS_RECHECK " THEN 'a repair shows only after the next check' "
+    "WHEN i.name IS NULL AND f.reason LIKE '%[successor_missing]' THEN 'it is used again, or no longer queued' "
+    "WHEN i.name IS NULL OR i.serial > 0 OR i.payload LIKE '%leasehold.purge%' THEN NULL "
+    "WHEN f.fate = 'quarantined' THEN 'it was used or queued again' ELSE 'it was queued again' END";
+
 /* $1 is the kind. $2 is a key, which may only be queued so far, or else a pattern for the fate. A row that an operator
- * has withdrawn is never due. */
+ * has withdrawn is never due. The clients' records of successors share the table, but are no fates. */
 static void write_query(const struct dialect *in, bool is_for_key, struct buf *sql) {
     buf_appendf(sql, "SELECT COALESCE(f.fate, 'queued'), %sf.decided_at%s, ", in->time_before, in->time_after);
     buf_appendf(sql, "CASE WHEN i.due_at < '5000-01-01' THEN %sCOALESCE(i.next_due_at, i.due_at)%s END, ",
                 in->time_before, in->time_after);
+    buf_appendf(sql, "COALESCE(f.name, i.name), f.reason, %s ", since_then);
     if (is_for_key)
         buf_appendf(sql,
-                    "COALESCE(f.name, i.name), f.reason FROM (SELECT 1) one LEFT JOIN %s f ON f.kind = $1 AND f.name = "
+                    "FROM (SELECT 1) one LEFT JOIN %s f ON f.kind = $1 AND f.name = "
                     "%s LEFT JOIN %s i ON i.kind = $1 AND i.name = %s WHERE COALESCE(f.name, i.name) IS NOT NULL",
                     in->fates, in->key, in->rows, in->key);
     else
         buf_appendf(sql,
-                    "f.name, f.reason FROM %s f LEFT JOIN %s i ON i.kind = f.kind AND i.name = f.name "
-                    "WHERE f.kind = $1 AND f.fate LIKE $2 ORDER BY f.decided_at DESC, f.name",
+                    "FROM %s f LEFT JOIN %s i ON i.kind = f.kind AND i.name = f.name "
+                    "WHERE f.kind = $1 AND f.fate LIKE $2 AND f.name NOT LIKE '~successor/%%' "
+                    "ORDER BY f.decided_at DESC, f.name",
                     in->fates, in->rows);
 }
 
@@ -130,12 +143,13 @@ const struct cli_command command_outbox_fate = {
     .summary = "show whether files were kept, quarantined or deleted, when and why",
     .help = "Shows the last decision of a checking worker on each key, or on all keys, newest first:\n"
             "\n"
-            "  kept          the file is in use. The reason names the column\n"
+            "  kept          the file was in use, or may be the only copy. The reason says why\n"
             "  quarantined   it is out of reach, and is deleted at its next check unless it is in use by then\n"
             "  restored      it was brought back from the quarantine\n"
             "  deleted       it is gone\n"
             "  queued        no worker has had the key yet\n"
             "\n"
+            "SINCE THEN says if the key was queued, used or withdrawn after that decision.\n"
             "Forwarders remove a record after 400 days, unless its file is in quarantine.\n"
             "Exits with status 1 if a key is unknown. It needs only the application's database.\n",
     .examples = "$ leasectl outbox fate files default:documents/a.pdf --app-database mysql://shop@db/shop\n"

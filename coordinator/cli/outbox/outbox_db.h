@@ -12,6 +12,9 @@ enum { OUTBOX_KIND, OUTBOX_LATE_MS, OUTBOX_SENT, OUTBOX_REFUSED, OUTBOX_EXAMPLE,
 /* The most rows of a kind that are in progress. The others can still be withdrawn, and cost no repeats. */
 enum { OUTBOX_WINDOW = 20000 };
 
+/* SQL that follows a payload. It is true for the row with which a worker checks a file in doubt again. */
+#define OUTBOX_IS_RECHECK "LIKE '%leasehold.recheck%'"
+
 /* `parameters` ends with NULL. Rows that `reader` has received count only if the call succeeds. The error's code is
  * no_outbox if none is installed. */
 bool outbox_db_call(struct app_db *db, const char *routine, const char *const *parameters,

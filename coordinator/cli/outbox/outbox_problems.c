@@ -112,6 +112,53 @@ static void report_withdrawn(void *context, const struct app_row *row) {
     buf_release(&discard);
 }
 
+/* The row has the number of the files, and the key and the reason of one of them. */
+static void report_doubts(void *context, const struct app_row *row) {
+    const struct search *search = context;
+    if (strcmp(row->values[0], "0") == 0)
+        return;
+    struct buf cause = BUF_INIT, list = BUF_INIT, recheck = BUF_INIT;
+    buf_appendf(&cause,
+                "files were kept at their last check (%s), such as %s. Move each file to its new name, or give its "
+                "row the old name back",
+                row->values[0], row->values[1]);
+    buf_appendf(&list, "leasectl outbox fate %s --fate kept --app-database URL", search->kind);
+    buf_appendf(&recheck, "%s AND kind = '%s' AND due_at < '5000-01-01' AND payload %s",
+                search->is_mysql ? "UPDATE leasehold_outbox SET due_at = UTC_TIMESTAMP(6) WHERE is_sent = 0"
+                                 : "SELECT lease_outbox.enqueue(kind, name) FROM lease_outbox.item WHERE serial IS NULL",
+                search->kind, OUTBOX_IS_RECHECK);
+    struct app_problem problem = {"successor_missing", search->kind, buf_text(&cause),
+                                  .choices = {{"to list the kept files with their reasons", buf_text(&list), NULL},
+                                              {"once they are repaired, to check them now instead of within a day",
+                                               buf_text(&recheck), NULL}}};
+    search->report(search->context, &problem);
+    buf_release(&cause);
+    buf_release(&list);
+    buf_release(&recheck);
+}
+
+/* A file in doubt is checked again within a day, so the rows that are due later need not be read. */
+static bool find_doubts(struct app_db *db, struct search *search, struct error *error) {
+    static const char postgresql[] =
+        "SELECT count(*), min(concat(i.name, ': ', replace(f.reason, ' [successor_missing]', ''))) "
+        "FROM lease_outbox.item i JOIN lease_outbox.fate f ON f.kind = i.kind AND f.name = i.name "
+        "WHERE i.kind = $1 AND i.serial IS NULL AND i.due_at < now() + interval '25 hours' "
+        "AND i.payload " OUTBOX_IS_RECHECK;
+    static const char mysql[] =
+        "SELECT COUNT(*), MIN(CONCAT(i.name, ': ', REPLACE(f.reason, ' [successor_missing]', ''))) "
+        "FROM leasehold_outbox i FORCE INDEX (by_time) "
+        "STRAIGHT_JOIN leasehold_fate f ON f.kind = i.kind AND f.name = i.name "
+        "WHERE i.kind = $1 AND i.is_sent = 0 AND i.due_at < UTC_TIMESTAMP(6) + INTERVAL 25 HOUR "
+        "AND i.payload " OUTBOX_IS_RECHECK;
+    bool has_fates = false;
+    if (!search->has_transfers && !outbox_db_has_fates(db, &has_fates, error))
+        return false;
+    if (!has_fates)
+        return true;
+    return app_db_query(db, search->is_mysql ? mysql : postgresql, (const char *const[]){search->kind}, 1,
+                        &(struct app_reader){report_doubts, search}, error);
+}
+
 /* A kind's row of `status`. The texts are owned. */
 struct status {
     char *values[OUTBOX_COLUMNS];
@@ -145,6 +192,8 @@ static bool judge_status(struct app_db *db, struct search *search, const char *c
         report_backlog(search, row, late_ms);
     if (row[OUTBOX_EXAMPLE] != NULL)
         report_refused(search, row);
+    if (!find_doubts(db, search, error))
+        return false;
     return outbox_db_select_waiting(db, search->kind, "COUNT(*)", true, &(struct app_reader){report_withdrawn, search},
                                     error);
 }

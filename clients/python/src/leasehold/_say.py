@@ -3,6 +3,8 @@
 from ._message import Message
 
 NAME_TAKEN = Message("name_taken", "the name {0} belongs to a job in the database {1}, and {2} has no record of that job. If it is a copy, such as staging, stop its job, which would pay again under any name. Give this job another name only if it is another application's. If the other job is gone for good, free its name with leasectl retire")
+SUCCESSOR_MISSING = Message("successor_missing", "its row now names {0}, which the store does not have")
+SUCCESSOR_ALIKE = Message("successor_missing", "its row now names {0}, which may be the same file in this store")
 OUTBOX_HELD = Message("outbox_held", "{0} releases nothing, because this outbox is held as a copy or a restore. Stop the job in a copy. After a restore, run 'leasectl outbox restored {1}'. If the database has only moved, run 'leasectl outbox allow {1} --move'")
 TRANSFER_UNDECIDED = Message("transfer_undecided", "the bank may or may not have made it")
 TRANSFER_REFUSED = Message("transfer_refused", "refused, and nothing was paid")
@@ -85,8 +87,6 @@ PROBE_REFUSED = Message("store_unfit", "the quarantine is untested, because the 
 QUARANTINE_GUESSABLE = Message("store_unfit", "the store does not create or list folders in the quarantine, so a deleted file lies at .quarantine/KEY, where anybody can guess it: make the store do both, or make sure that nothing serves that folder")
 STORE_DOWN = Message("store_down", "the store has failed for {0} files in a row, so the bundle waits: {1}")
 FILE_ARCHIVED = Message("file_archived", "{0} is in an archive tier, from which the store cannot copy it: thaw it and try again, or erase it")
-SUCCESSOR_MISSING = Message("successor_missing", "its row now names {0}, which the store does not have")
-SUCCESSOR_ALIKE = Message("successor_missing", "its row now names {0}, which may be the same file in this store")
 FILE_LOST = Message("file_lost", "{0} names it, but the store did not have it: other code may have deleted it directly")
 COPIES_REMAIN = Message("copies_remain", "the file is deleted, but these copies or versions remain: {0}")
 TABLES_UNSEEN = Message("tables_unseen", "{0} cannot see which tables its chunks use, so it will not report one that is unprotected{1}")
@@ -193,6 +193,8 @@ VERSIONS_UNCHECKED = Message(None, "{0}; any old versions remain, because the st
 NAMED_OTHERWISE = Message(None, "{0}, as {1}")
 DERIVED_FROM = Message(None, "its name seems to be derived from {0}, which is in use or may come back; if it is not needed, erase it")
 COLUMN_FOUND = Message(None, "{0} {1} of the names, such as {2} (declare the column if its rows need the files; ignore it if it is a log or an index of thumbnails, which would keep replaced files for good)")
+NOTHING_TO_REMOVE = Message(None, "nothing would be removed, because the store does not have it")
+SUCCESSOR_UNRECORDED = Message(None, "a row's old file is deleted even if its new name opens nothing, until 'leasectl apply' lets this login write leasehold_fate: {0}")
 KEY_TAKEN = Message(None, "the store has another file with this key")
 RESTORE_BUSY = Message(None, "a worker is moving or purging it: try again")
 PIN_NOT_FOUND = Message(None, "{0} has not finished: a new connection does not find its pin, so the database may have failed over")

@@ -8,13 +8,10 @@ from typing import Any
 from .. import _backend
 from .. import _say as say
 from .._errors import LeaseError
-from . import sql
+from . import sql, successors
 from .stream import stream
 
 KEYS_PER_CALL = 5000
-_SUCCESSOR = "leasehold.successor"
-"""In the payload of a replaced file: the key that its row got instead."""
-_REPLACED_PER_CALL = 500  # with the longest keys, a statement then has under 3 MB
 _BYTES_PER_CALL = 1_000_000  # well below the smallest max_allowed_packet that a supported server has by default
 _PAYLOAD_AND_DELAY = ", %s::text::jsonb, %s::float8 * interval '1 s'"
 _MORE = {
@@ -37,7 +34,7 @@ _REMEMBERS = {
     "AND routine_name = 'leasehold_remember'",
 }
 _REFERENCE_ALL = "SELECT lease_outbox.reference(%s, k) FROM unnest(%s::text[]) WITH ORDINALITY t (k, n) ORDER BY n"
-_ENQUEUE_EACH = """SELECT count(lease_outbox.enqueue(%s, k, p::jsonb, %s::float8 * interval '1 s'))
+_ENQUEUE_EACH = """SELECT count(lease_outbox.enqueue(%s, k, p::jsonb))
     FROM unnest(%s::text[], %s::text[]) t (k, p)"""
 # As leasehold_enqueue, which costs a call for each row. The caller has checked the keys and the payloads.
 # next_payload comes first, because on MariaDB an assignment to `payload` overwrites the text of VALUES(payload).
@@ -82,21 +79,6 @@ def _has(connection: sql.Connection, table: str, mysql_table: str, kind: str, ke
         else:
             query = f"SELECT 1 FROM {table} WHERE kind = %s AND name = %s"
         return bool(sql.rows(connection, query + condition, [kind, key]))
-
-
-def successor_in(payload: object) -> str | None:
-    successor = payload.get(_SUCCESSOR) if isinstance(payload, dict) else None
-    return successor if isinstance(successor, str) else None
-
-
-def store_replaced(connection: sql.Connection, kind: str, successors: dict[str, str], delay: float) -> None:
-    """Enqueues valid keys, each with its successor."""
-    payloads = [(key, json.dumps({_SUCCESSOR: successors[key]}, ensure_ascii=False)) for key in sorted(successors)]
-    if len(set(successors.values())) == 1:
-        current().store(connection, kind, sorted(successors), payloads[0][1], delay)
-        return
-    for at in range(0, len(payloads), _REPLACED_PER_CALL):
-        current().store_each(connection, kind, dict(payloads[at : at + _REPLACED_PER_CALL]), delay)
 
 
 def current() -> _backend.Outboxes:
@@ -184,15 +166,14 @@ class _Tables:
             for part in _parts(keys):
                 _call(connection, "enqueue_all", kind, part, text, delay)
 
-    def store_each(self, connection: sql.Connection, kind: str, payloads: dict[str, str], delay: float = 0) -> None:
+    def store_each(self, connection: sql.Connection, kind: str, payloads: dict[str, str]) -> None:
         """One statement for a page of keys, each with its own payload."""
         keys = sorted(payloads)
         with _dialect_of(connection) as dialect:
             if dialect == sql.POSTGRESQL:
-                sql.rows(connection, _ENQUEUE_EACH, [kind, delay, keys, [payloads[key] for key in keys]])
+                sql.rows(connection, _ENQUEUE_EACH, [kind, keys, [payloads[key] for key in keys]])
                 return
-            due = f"UTC_TIMESTAMP(6) + INTERVAL {round(delay * 1e6)} MICROSECOND" if delay else "UTC_TIMESTAMP(6)"
-            marks = ", ".join([f"(%s, UNHEX(%s), %s, {due})"] * len(keys))
+            marks = ", ".join(["(%s, UNHEX(%s), %s, UTC_TIMESTAMP(6))"] * len(keys))
             values = [value for key in keys for value in (kind, key.encode().hex(), payloads[key])]
             sql.rows(connection, _ENQUEUE_EACH_MYSQL.format(marks), values)
 
@@ -233,20 +214,11 @@ class _Tables:
         condition = " AND fate = 'quarantined' AND reason IS NULL"
         return _has(connection, "lease_outbox.fate", "leasehold_fate", kind, key, condition)
 
-    def successors(self, connection: sql.Connection, kind: str, key: str | None = None) -> dict[str, str]:
-        """Those of all replaced files that are queued, or of one."""
-        if key is None and not is_installed(connection):
-            return {}
-        with _dialect_of(connection) as dialect:
-            table = "leasehold_outbox" if dialect == sql.MYSQL else "lease_outbox.item"
-            payload = "COALESCE(next_payload, payload)"
-            query = f"SELECT name, {payload} FROM {table} WHERE kind = %s AND {payload} LIKE %s"
-            values = [kind, f"%{_SUCCESSOR}%"]
-            if key is not None:
-                query += " AND name = UNHEX(%s)" if dialect == sql.MYSQL else " AND name = %s"
-                values.append(key.encode().hex() if dialect == sql.MYSQL else key)
-            rows = sql.rows(connection, query, values)
-        return {sql.text_of(name): successor for name, text in rows if (successor := successor_in(json.loads(text)))}
+    def add_successors(self, connection: sql.Connection, kind: str, pairs: set[tuple[str, str]]) -> None:
+        successors.write(connection, kind, pairs)
+
+    def successors(self, connection: sql.Connection, kind: str, keys: list[str]) -> dict[str, list[str]]:
+        return successors.read(connection, kind, keys)
 
     def keys(self, connection: sql.Connection, kind: str) -> Iterator[str]:
         with _dialect_of(connection) as dialect:

@@ -55,6 +55,7 @@ class BatchDeletion:
         """The keys that are in use, each with its reason."""
         self._begun: set[str] = set()
         """The keys whose deletion has begun. Any other unused key was queued again with a new delay."""
+        self._successors: dict[str, list[str]] = {}
         self._fates: dict[str, Fate] = {}
 
     def run(self) -> None:
@@ -63,6 +64,7 @@ class BatchDeletion:
         with self._transaction() as connection:
             self._check_keys(connection)
             self._begin_deletions(connection)
+            self._read_successors(connection)
             self._batch.check()
         pause = self._process_all()
         if self._fates and self._has_fate_table:
@@ -106,6 +108,10 @@ class BatchDeletion:
         deleted_for_good = self._begun & self._purges if self._options.has_quarantine else self._begun
         if self._options.forget and deleted_for_good:
             require_done("forget", self._options.forget(connection, sorted(deleted_for_good)), self._loop)
+
+    def _read_successors(self, connection: sql.Connection) -> None:
+        if self._begun and self._has_fate_table and self._options.store and not self._options.is_async:
+            self._successors = self._table.successors(connection, self._kind, sorted(self._begun))
 
     def _process_all(self) -> _Pause | None:
         """Stops and returns a pause if the store is down.
@@ -178,7 +184,7 @@ class BatchDeletion:
             return self._keep(key, self._used[key])
         if key not in self._begun:
             return None
-        if fate := self._keep_for_successor(entry):
+        if fate := self._keep_for_successor(key):
             return fate
         fate = self._remove(key)
         if fate.name == "deleted":
@@ -191,15 +197,17 @@ class BatchDeletion:
             with self._engine.context(self._kind, self._aliases) as context:
                 legacy_quarantine.adopt(context, key)
 
-    def _keep_for_successor(self, entry: Entry) -> Fate | None:
-        successor = outbox.successor_in(entry.payload)
-        if not successor or not self._options.store or self._options.is_async:
+    def _keep_for_successor(self, key: str) -> Fate | None:
+        if key not in self._successors:
             return None
         with self._engine.context(self._kind, self._aliases) as context:
-            doubt = successors.doubt_about(context, entry.name, successor)
-        if not doubt:
+            need = successors.find_need(context, key, self._successors[key])
+        if not need:
             return None
-        return self._keep(entry.name, doubt)._replace(reason=doubt, needs_purge=False, successor=successor)
+        fate = self._keep(key, need.reason)
+        if need.doubtful_successor:
+            return fate._replace(needs_purge=False, successor=need.doubtful_successor)
+        return fate
 
     def _keep(self, key: str, reason: str | None) -> Fate:
         quarantine = self._engine.quarantine
@@ -231,7 +239,7 @@ class BatchDeletion:
 
     def _log(self, label: str, fate: Fate) -> None:
         if fate.is_lost:
-            if not (fate.successor or self._engine.has_logged_lost_file):
+            if not self._engine.has_logged_lost_file:
                 self._engine.has_logged_lost_file = True
                 log.warning("%s: %s", label, fate.reason)
         elif fate.successor:
@@ -256,7 +264,11 @@ class BatchDeletion:
         purges = sorted(key for key, fate in self._fates.items() if fate.needs_purge)
         self._table.store(connection, self._kind, purges, json.dumps(PURGE), self._options.quarantine or 0)
         in_doubt = {key: fate.successor for key, fate in self._fates.items() if fate.successor}
-        outbox.store_replaced(connection, self._kind, in_doubt, successors.RECHECK_S)
+        if in_doubt:
+            payload = json.dumps(successors.RECHECK)
+            self._table.store(connection, self._kind, sorted(in_doubt), payload, successors.RECHECK_S)
+            # Writing the records again keeps them from expiring while the doubt lasts.
+            self._table.add_successors(connection, self._kind, set(in_doubt.items()))
 
     def _is_single_kept_item(self) -> bool:
         if self._lease._is_bundle or self._batch.items[0]._failure:

@@ -57,6 +57,11 @@ class DeleterContext:
                 used |= self.aliases.find_used(page, partial(self.in_use, connection))
         return used
 
+    def successors(self, keys: list[str]) -> dict[str, list[str]]:
+        table = outbox.current()
+        with self.begin() as connection:
+            return table.successors(connection, self.kind, keys) if table.remembers(connection) else {}
+
     def sample(self, prefix: str) -> list[str]:
         """Returns some keys that the store should have. It leaves out placeholders, which may be served elsewhere."""
         if not self.columns:

@@ -18,7 +18,9 @@ from .context import KEYS_IN_MEMORY, DeleterContext
 from .finding import Finding
 from .inventory import Facts, Inventory
 from .orphans import Orphans
-from .successors import doubt_about
+from .spool import Spool, pages
+from .successors import find_need
+from .usage import KEYS_PER_QUESTION
 
 T = TypeVar("T")
 _USED_SAMPLE = 10_000
@@ -43,6 +45,8 @@ class Report:
         self._unchecked: dict[str, str] = {}
         """The columns that cannot be read, each with its obstacle."""
         self._unreadable_folders: list[Finding] = []
+        self._successors: dict[str, list[str]] = {}
+        self._unlisted_successors: set[str] = set()
         self._used_names: set[str] = set()
         self._unused_names: set[str] = set()
 
@@ -63,9 +67,8 @@ class Report:
                 yield from self._orphans.queue(queue, self._search.found, self._delay, confirm)
 
     def _read(self, open_files: contextlib.ExitStack) -> None:
+        self._read_successors(open_files)
         with self._context.begin() as connection:
-            self._successors = outbox.current().successors(connection, self._kind)
-            self._unlisted_successors = set(self._successors.values())
             self._inventory = Inventory(self._store, open_files, has_texts=self._columns._has_texts(connection))
         self._read_store()
         self._aliases = Aliases(self._store)
@@ -75,6 +78,16 @@ class Report:
                 self._inventory.add_queued(self._key_of(key))
             for use in self._counted(self._columns._uses(connection), "rows"):
                 self._add_use(use)
+
+    def _read_successors(self, open_files: contextlib.ExitStack) -> None:
+        """They are read before the listing, which then spares a call of the store for each replaced file."""
+        queued = Spool(open_files)
+        with self._context.begin() as connection:
+            for key in outbox.current().keys(connection, self._kind):
+                queued.add(key)
+        for page in pages((key for (key,) in queued), KEYS_PER_QUESTION):
+            self._successors |= self._context.successors(page)
+        self._unlisted_successors.update(*self._successors.values())
 
     def _read_store(self) -> None:
         def on_unreadable(folder: str, error: Exception) -> None:
@@ -179,7 +192,7 @@ class Report:
             yield self._report_copy(key, facts, advice=None)
             self._orphans.add_unused(key, facts.copy_size, "leaving")
         elif facts.is_queued:
-            yield Finding("queued", key, facts.size, self._verdict_on_unused(key))
+            yield Finding("queued", key, facts.size, self._verdict_on_unused(key, facts))
             if facts.size is not None:
                 self._orphans.add_unused(key, facts.size, "leaving")
         elif facts.size is not None:
@@ -197,11 +210,13 @@ class Report:
             for target in self._store._targets_of(key):
                 self._orphans.protect_derived(target)
 
-    def _verdict_on_unused(self, key: str) -> str:
-        successor = self._successors.get(key, "")
-        is_suspect = successor in self._unlisted_successors or self._aliases.is_link(successor)
-        if is_suspect and (doubt := doubt_about(self._context, key, successor)):
-            return f"would be kept: {doubt}"
+    def _verdict_on_unused(self, key: str, facts: Facts) -> str:
+        if facts.size is None:
+            return say.NOTHING_TO_REMOVE()
+        successors = self._successors.get(key, [])
+        suspects = [name for name in successors if name in self._unlisted_successors or self._aliases.is_link(name)]
+        if need := find_need(self._context, key, suspects):
+            return f"would be kept: {need.reason}"
         return "would be quarantined" if self._context.has_quarantine else "would be deleted"
 
     def _is_missing(self, key: str, facts: Facts) -> bool:

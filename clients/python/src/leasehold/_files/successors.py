@@ -1,57 +1,92 @@
-"""Keeps a replaced file while its row's new name opens nothing. The rules are in tests/clients/rules/successors.txt."""
+"""Keeps a file for a row that has got another name. The rules are in tests/clients/rules/successors.txt."""
 
 import posixpath
 import unicodedata
+from typing import NamedTuple
 
 from .. import _say as say
-from .._db import outbox
 from .context import DeleterContext
 
-RECHECK_S = 7 * 86400
-_RENAMES_MAX = 100  # it ends a circle
+RECHECK = {"leasehold.recheck": True}
+"""The payload of the outbox's row for a file in doubt. `leasectl stuck` lists such rows."""
+RECHECK_S = 86400
 
 
-def doubt_about(context: DeleterContext, key: str, successor: str) -> str | None:
-    """Why the unused file must stay, if it must. The row may have been renamed again since."""
-    for _ in range(_RENAMES_MAX):
+class Need(NamedTuple):
+    """Why a file must stay although no row has its key."""
+
+    reason: str
+    doubtful_successor: str | None
+    """The name that a person must look into. It is None if the row's name simply opens the file."""
+
+
+def find_need(context: DeleterContext, key: str, successors: list[str]) -> Need | None:
+    """Follows each successor that is neither stored nor used, because its row may have been renamed again."""
+    seen = {key, *successors}
+    pending = list(successors)
+    while pending:
+        successor = pending.pop()
         if _is_stored(context, key, successor):
-            is_same = _may_be_one_file(context, key, successor) and context.find_used([successor])
-            return say.SUCCESSOR_ALIKE(successor) if is_same else None
-        if context.find_used([successor]):
-            return say.SUCCESSOR_MISSING(successor)
-        with context.begin() as connection:
-            later = outbox.current().successors(connection, context.kind, successor)
-        if not later:
-            break
-        successor = later[successor]
+            if need := _need_of_stored(context, key, successor):
+                return need
+        elif context.find_used([successor]):
+            return Need(say.SUCCESSOR_MISSING(successor), successor) if _has_file(context, key) else None
+        else:
+            later = set(context.successors([successor]).get(successor, ())) - seen
+            seen |= later
+            pending += sorted(later)
     return None
+
+
+def _need_of_stored(context: DeleterContext, key: str, successor: str) -> Need | None:
+    """A stored successor matters only if it is, or may be, another name for the same file."""
+    store = context.store
+    file = store.canonical_key(successor)
+    is_alias = key == file or key in store._targets_of(file)
+    if not is_alias and not _may_be_one_file(context, key, successor):
+        return None
+    used = context.find_used([successor])
+    if not used:
+        return None
+    if is_alias:
+        return Need(say.NAMED_OTHERWISE(used[successor] or "your check", store._name_of(successor)), None)
+    return Need(say.SUCCESSOR_ALIKE(successor), successor)
+
+
+def _has_file(context: DeleterContext, name: str) -> bool:
+    """Whether the content that the name leads to is in its place or in the quarantine."""
+    key = context.store.canonical_key(name)
+    content = [key, *context.store._targets_of(key)][-1]
+    if context.store.exists(content):
+        return True
+    return context.has_quarantine and bool(context.quarantine.copies_of(content))
 
 
 def _is_stored(context: DeleterContext, key: str, successor: str) -> bool:
     try:
-        return context.store._can_open(successor) or (context.has_quarantine and bool(context.quarantine.copies_of(successor)))
+        return _has_file(context, successor)
     except Exception:
-        return not _gives_answers(context, key)
+        return _may_only_delete(context, key)
 
 
-def _gives_answers(context: DeleterContext, key: str) -> bool:
-    """Tells a name that the store refuses from a worker that may only delete, which cannot have a quarantine."""
+def _may_only_delete(context: DeleterContext, key: str) -> bool:
+    """Tells such a worker, which cannot have a quarantine, from a store that refuses only the successor's name."""
     try:
         context.store._can_open(key)
     except Exception:
         if context.has_quarantine:
             raise
-        return False
-    return True
+        return True
+    return False
 
 
 def _may_be_one_file(context: DeleterContext, key: str, successor: str) -> bool:
-    """A file system may ignore case, and a storage may tidy names without telling how."""
+    """A store may ignore case or tidy names without telling how."""
     store = context.store
-    if _folded(store._name_of(key)) != _folded(store._name_of(successor)):
+    if _tidied(store._name_of(key)) != _tidied(store._name_of(successor)):
         return False
     return store._may_be_one_file(key, successor) and store.exists(key)
 
 
-def _folded(name: str) -> str:
+def _tidied(name: str) -> str:
     return unicodedata.normalize("NFC", posixpath.normpath(name.replace("\\", "/"))).lstrip("/").lower()

@@ -9,7 +9,7 @@ import contextvars
 import sys
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from django.db import connections, transaction
@@ -48,8 +48,8 @@ class Changes:
     def __init__(self) -> None:
         self.added: dict[Any, set[Any]] = defaultdict(set)
         self.dropped: dict[Any, set[Any]] = defaultdict(set)
-        self._successors: dict[tuple[Any, str | None], str] = {}
-        """For a field and a dropped name, the name that the row got instead."""
+        self._replaced: set[tuple[Any, str, str]] = set()
+        """The field, the old name and the new name of each row that has exchanged one name for another."""
 
     def compare(self, fields: list[Any], before: Rows, after: Rows) -> None:
         for pk, olds in before.items():
@@ -58,32 +58,59 @@ class Changes:
                     self.dropped[field].add(old)
                     self.added[field].add(new)
                     if old and new:
-                        self._successors[field, old] = new
+                        self._replaced.add((field, old, new))
 
     def send(self, alias: str, is_fixture: bool) -> None:
         db = connections[alias]
         keys_of = {field: _Keys(field) for field in {*self.added, *self.dropped}}
-        added: set[str] = set()
+        needed = self._needed_keys(keys_of)
+        added = {key for key, _ in needed}
+        delays = {key: delay for key, delay in self._dropped_keys(keys_of).items() if key not in added}
+        already_sent = _reference(db, added, dropped=set(delays), is_fixture=is_fixture)
+        deletions = _files.outbox_of(alias)
+        for delay in sorted(set(delays.values())):
+            deletions.enqueue_all(db, [key for key in delays if delays[key] == delay], delay=delay)
+        # The worker that gets a sent key may have surveyed the unusual names already, so it is told of a new one.
+        new_aliases = {(key, name) for key, name in needed if name and key != name and key in already_sent}
+        successors = self._successors(keys_of) | new_aliases
+        if successors and _files.has_fate_table(alias):
+            outbox.current().add_successors(db, deletions.kind, successors)
+
+    def _needed_keys(self, keys_of: dict[Any, "_Keys"]) -> set[tuple[str, str | None]]:
+        """Returns each key that an added name needs, together with that name in the form of a key."""
+        needed: set[tuple[str, str | None]] = set()
         for field, names in self.added.items():
-            added |= keys_of[field].needed_by(names)
+            keys = keys_of[field]
+            for name in names:
+                needed.update((key, keys.as_spelled(name)) for key in keys.needed_by(name))
+        return needed
+
+    def _dropped_keys(self, keys_of: dict[Any, "_Keys"]) -> dict[str, float]:
+        """Returns each dropped key with the longest delay of the fields that have dropped it."""
         delays: dict[str, float] = {}
-        successors: dict[str, str] = {}
-        for field in sorted(self.dropped, key=_files.delays.__getitem__):  # The longest delay wins.
-            for name in self.dropped[field]:
-                key = keys_of[field].of(name)
-                if key and key not in added:
-                    delays[key] = _files.delays[field]
-                    if successor := keys_of[field].of(self._successors.get((field, name))):
-                        successors[key] = successor
-        if added:
-            _reference(db, added, dropped=set(delays), is_fixture=is_fixture)
-        _enqueue(db, delays, successors)
+        for field in sorted(self.dropped, key=_files.delays.__getitem__):
+            for key in filter(None, map(keys_of[field].of, self.dropped[field])):
+                delays[key] = _files.delays[field]
+        return delays
+
+    def _successors(self, keys_of: dict[Any, "_Keys"]) -> set[tuple[str, str]]:
+        """If the old name is a link, its targets get the successor too."""
+        successors: set[tuple[str, str]] = set()
+        for field, old, new in self._replaced:
+            if successor := keys_of[field].as_spelled(new):
+                successors.update((key, successor) for key in keys_of[field].needed_by(old) if key != successor)
+        return successors
 
 
-def _reference(db: Any, added: set[str], dropped: set[str], is_fixture: bool) -> None:
-    """Locks the dropped keys with the added ones, or two rows that exchange their files could deadlock."""
+def _reference(db: Any, added: set[str], dropped: set[str], is_fixture: bool) -> set[str]:
+    """Returns the added keys whose deletion could not be withdrawn, and which a worker will therefore check.
+
+    It locks the dropped keys with the added ones, or two rows that exchange their files could deadlock.
+    """
+    if not added:
+        return set()
     if not dropped and not is_fixture and _put_off(db, added):
-        return
+        return set()
     kind = _files.outbox_of(db.alias).kind
     keys = sorted(added | dropped)
     verdicts = dict(zip(keys, outbox.current().reference(db, kind, keys), strict=True))
@@ -93,16 +120,7 @@ def _reference(db: Any, added: set[str], dropped: set[str], is_fixture: bool) ->
         if not is_fixture:
             raise _too_late(kind, key)
         log.error("a fixture refers to %s/%s, whose deletion has begun", kind, key)
-
-
-def _enqueue(db: Any, delays: dict[str, float], successors: dict[str, str]) -> None:
-    deletions = _files.outbox_of(db.alias)
-    for delay in sorted(set(delays.values())):
-        keys = [key for key in delays if delays[key] == delay]
-        if cleared := [key for key in keys if key not in successors]:
-            deletions.enqueue_all(db, cleared, delay=delay)
-        replaced = {key: successors[key] for key in keys if key in successors}
-        outbox.store_replaced(db, deletions.kind, replaced, delay)
+    return {key for key in added if verdicts[key] == "sent"}
 
 
 @contextlib.contextmanager
@@ -130,9 +148,13 @@ class _Keys:
     def of(self, name: Any) -> str | None:
         return self._key(self._names.canonical(name)) if self._is_followed(name) else None
 
-    def needed_by(self, names: Iterable[Any]) -> set[str]:
-        needed = (file for name in names if self._is_followed(name) for file in self._names.needed_by(name))
-        return set(filter(None, map(self._key, needed)))
+    def as_spelled(self, name: Any) -> str | None:
+        return self._key(name) if self._is_followed(name) else None
+
+    def needed_by(self, name: Any) -> set[str]:
+        if not self._is_followed(name):
+            return set()
+        return set(filter(None, map(self._key, self._names.needed_by(name))))
 
     def _is_followed(self, name: Any) -> bool:
         return isinstance(name, str) and name != "" and name not in self._defaults and not self._is_kept(name)

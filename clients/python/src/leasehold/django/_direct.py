@@ -125,8 +125,7 @@ def _owner_of(name: str, fields: list[Any]) -> Any:
 
 
 def _queue(field: Any, name: str) -> None:
-    """A second row would replace the first, which may know the file's successor."""
-    if not (_is_being_dropped(field, name) or _is_replaced(field, name)):
+    if not _is_being_dropped(field, name):
         drop(_database_of(field), field, name)
 
 
@@ -139,12 +138,6 @@ def _is_queued(field: Any, name: str) -> bool:
     alias = _database_of(field)
     kind = _files.outbox_of(alias).kind
     return _files.is_ready(alias) and outbox.current().has_row(connections[alias], kind, _key(field, name))
-
-
-def _is_replaced(field: Any, name: str) -> bool:
-    alias = _database_of(field)
-    kind = _files.outbox_of(alias).kind
-    return _files.is_ready(alias) and bool(outbox.current().successors(connections[alias], kind, _key(field, name)))
 
 
 def _is_named(field: Any, name: str) -> bool:

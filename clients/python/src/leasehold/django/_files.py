@@ -32,6 +32,7 @@ delays: dict[Any, float] = {}
 picked: dict[Any, list[Any]] = {}
 """For each field that picks its storage by row, the further storages that `register` got."""
 _installed: set[tuple[object, ...]] = set()
+_with_fate_table: set[tuple[object, ...]] = set()
 _migrating = threading.Event()
 
 
@@ -83,7 +84,7 @@ def is_ready(alias: str) -> bool:
     """False until the migration that installs the outbox has run. Files that are dropped meanwhile stay."""
     if _backend.current.outboxes is not None or not has_outbox(alias):
         return has_outbox(alias)
-    address = tuple(map(connections[alias].settings_dict.get, ("ENGINE", "HOST", "PORT", "NAME")))
+    address = _address_of(alias)
     if address not in _installed:
         if not outbox.is_installed(connections[alias]):
             _tell_of_no_outbox(alias, _migrating.is_set(), time.monotonic() // 60)
@@ -92,9 +93,24 @@ def is_ready(alias: str) -> bool:
     return True
 
 
+def has_fate_table(alias: str) -> bool:
+    """An outbox from before version 3 has none."""
+    if _backend.current.outboxes is not None:
+        return True
+    address = _address_of(alias)
+    if address not in _with_fate_table and outbox.current().remembers(connections[alias]):
+        _with_fate_table.add(address)
+    return address in _with_fate_table
+
+
+def _address_of(alias: str) -> tuple[object, ...]:
+    return tuple(map(connections[alias].settings_dict.get, ("ENGINE", "HOST", "PORT", "NAME")))
+
+
 def begin_migrations(**_: object) -> None:
     """A migration may be building a new database under a known name."""
     _installed.clear()
+    _with_fate_table.clear()
     _migrating.set()
 
 

@@ -5,7 +5,6 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from .._db import gate, sql
-from .._db.outbox import successor_in
 from .._item import Item
 from .._link.link import clock
 from .._money.states import State
@@ -40,15 +39,16 @@ class Outboxes:
         self._waiting: dict[Key, Row] = {}
         self._sent: set[Key] = set()
         self._begun: set[Key] = set()
+        self._successors: dict[Key, set[str]] = {}
         self.fates: dict[Key, tuple[str, str | None]] = {}
 
     def store(self, connection: sql.Connection, kind: str, keys: list[str], text: str | None, delay: float) -> None:
         row = Row(json.loads(text) if text else None, clock() + delay)
         self._change(connection, Change({(kind, key) for key in keys}, row))
 
-    def store_each(self, connection: sql.Connection, kind: str, payloads: dict[str, str], delay: float = 0) -> None:
+    def store_each(self, connection: sql.Connection, kind: str, payloads: dict[str, str]) -> None:
         for key, text in payloads.items():
-            self.store(connection, kind, [key], text, delay)
+            self.store(connection, kind, [key], text, 0)
 
     def remove(self, connection: sql.Connection, kind: str, key: str) -> str:
         if (state := self._states(connection, kind, [key])[0]) in ("sent", "too_late"):
@@ -88,16 +88,15 @@ class Outboxes:
     def was_moved(self, connection: sql.Connection, kind: str, key: str) -> bool:
         return self.fates.get((kind, key)) == ("quarantined", None)
 
-    def successors(self, connection: sql.Connection, kind: str, key: str | None = None) -> dict[str, str]:
+    def add_successors(self, connection: sql.Connection, kind: str, pairs: set[tuple[str, str]]) -> None:
+        """A rollback leaves these records. That does no harm, because a successor counts only while a row has it."""
         with self._coordinator.lock:
-            self.tick()
-            payloads = {sent: self._coordinator.records[sent].payload for sent in self._sent}
-            payloads |= {waiting: row.payload for waiting, row in self._waiting.items()}
-        return {
-            name: successor
-            for (its_kind, name), payload in payloads.items()
-            if its_kind == kind and key in (None, name) and (successor := successor_in(payload))
-        }
+            for key, successor in pairs:
+                self._successors.setdefault((kind, key), set()).add(successor)
+
+    def successors(self, connection: sql.Connection, kind: str, keys: list[str]) -> dict[str, list[str]]:
+        with self._coordinator.lock:
+            return {key: sorted(self._successors[kind, key]) for key in keys if (kind, key) in self._successors}
 
     def keys(self, connection: sql.Connection, kind: str) -> Iterator[str]:
         with self._coordinator.lock:

@@ -51,6 +51,7 @@ final class BatchDeletion {
     private final Map<String, String> used = new HashMap<>();
     /** The keys whose deletion has begun. Any other unused key was queued again with a new delay. */
     private final Set<String> begun = new HashSet<>();
+    private final Map<String, List<String>> successors = new HashMap<>();
     private final Map<String, Fate> fates = new HashMap<>();
     private boolean hasFateTable;
     /** It is null if the Deleter has no store. */
@@ -79,6 +80,7 @@ final class BatchDeletion {
         engine.inTransaction(lease.client, lease, connection -> {
             checkKeys(connection);
             beginDeletions(connection);
+            readSuccessors(connection);
         });
         Pause pause = processAll();
         if (hasFateTable && !fates.isEmpty()) {
@@ -136,6 +138,12 @@ final class BatchDeletion {
         }
         if (!deletedForGood.isEmpty()) {
             options.forget.forget(connection, OutboxTable.ordered(deletedForGood));
+        }
+    }
+
+    private void readSuccessors(Connection connection) throws SQLException {
+        if (!begun.isEmpty() && hasFateTable && options.store != null) {
+            successors.putAll(table.successors(connection, kind, List.copyOf(begun)));
         }
     }
 
@@ -227,7 +235,7 @@ final class BatchDeletion {
         if (!begun.contains(key)) {
             return null;
         }
-        Fate kept = keepForSuccessor(entry);
+        Fate kept = keepForSuccessor(key);
         if (kept != null) {
             return kept;
         }
@@ -238,13 +246,16 @@ final class BatchDeletion {
         return fate;
     }
 
-    private Fate keepForSuccessor(Batch.Entry entry) throws Exception {
-        String successor = OutboxTable.successorIn(entry.payload());
-        if (successor == null || context == null) {
+    private Fate keepForSuccessor(String key) throws Exception {
+        if (!successors.containsKey(key)) {
             return null;
         }
-        String doubt = new Successors(context, entry.name()).doubt(successor);
-        return doubt == null ? null : keep(entry.name(), doubt).forSuccessor(successor, doubt);
+        Successors.Need need = new Successors(context, key).findNeed(successors.get(key));
+        if (need == null) {
+            return null;
+        }
+        Fate fate = keep(key, need.reason());
+        return need.doubtfulSuccessor() == null ? fate : fate.forSuccessor(need.doubtfulSuccessor());
     }
 
     private Fate keep(String key, String reason) throws Exception {
@@ -287,7 +298,7 @@ final class BatchDeletion {
 
     private void log(String label, Fate fate) {
         if (fate.isLost()) {
-            if (fate.successor() == null && !engine.hasLoggedLostFile.getAndSet(true)) {
+            if (!engine.hasLoggedLostFile.getAndSet(true)) {
                 Link.LOG.warn("{}: {}", label, fate.reason());
             }
         } else if (fate.successor() != null) {
@@ -317,9 +328,13 @@ final class BatchDeletion {
         if (!toPurge.isEmpty()) {
             table.store(connection, kind, toPurge, Quarantine.PURGE, options.quarantine);
         }
-        Map<String, String> inDoubt = new HashMap<>();
-        keysWith(fate -> fate.successor() != null).forEach(key -> inDoubt.put(key, fates.get(key).successor()));
-        table.storeReplaced(connection, kind, inDoubt, Successors.RECHECK);
+        List<String> inDoubt = keysWith(fate -> fate.successor() != null);
+        if (!inDoubt.isEmpty()) {
+            table.store(connection, kind, inDoubt, Successors.RECHECK, Successors.RECHECK_DELAY);
+            // Writing the records again keeps them from expiring while the doubt lasts.
+            table.addSuccessors(connection, kind,
+                    inDoubt.stream().map(key -> new OutboxTable.Successor(key, fates.get(key).successor())).toList());
+        }
     }
 
     private List<String> keysWith(Predicate<Fate> test) {

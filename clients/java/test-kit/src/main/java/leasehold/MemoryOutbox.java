@@ -4,12 +4,14 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -35,6 +37,7 @@ final class MemoryOutbox extends OutboxTable {
     }
 
     final Map<String, String> fates = new HashMap<>();
+    private final Map<String, Set<String>> successors = new HashMap<>();
     private final InProcess backend;
     private final List<List<Row>> uncommitted = new ArrayList<>();
     private final Map<String, Row> waiting = new LinkedHashMap<>();
@@ -52,10 +55,9 @@ final class MemoryOutbox extends OutboxTable {
     }
 
     @Override
-    public void storeEach(Connection connection, String kind, Map<String, JsonNode> payloads, Duration delay) {
-        long due = Link.now() + delay.toMillis();
+    public void storeEach(Connection connection, String kind, Map<String, JsonNode> payloads) {
         change(ordered(payloads.keySet()).stream()
-                .map(key -> new Row(kind, key, payloads.get(key), due, Thread.currentThread())).toList());
+                .map(key -> new Row(kind, key, payloads.get(key), Link.now(), Thread.currentThread())).toList());
     }
 
     @Override
@@ -101,17 +103,27 @@ final class MemoryOutbox extends OutboxTable {
         }
     }
 
+    /** A rollback leaves these records. That does no harm, because a successor counts only while a row has it. */
     @Override
-    public Map<String, String> successors(Connection connection, String kind, String key) {
-        Map<String, String> found = new HashMap<>();
-        keys(connection, kind, name -> {
-            String label = kind + "/" + name;
-            Row row = waiting.get(label);
-            String successor = successorIn(row != null ? row.payload : backend.decisions.rows.get(label).payload);
-            if (successor != null && (key == null || key.equals(name))) {
-                found.put(name, successor);
+    public void addSuccessors(Connection connection, String kind, Collection<Successor> added) {
+        synchronized (backend) {
+            for (Successor successor : added) {
+                successors.computeIfAbsent(kind + "/" + successor.key(), any -> new TreeSet<>()).add(successor.name());
             }
-        });
+        }
+    }
+
+    @Override
+    public Map<String, List<String>> successors(Connection connection, String kind, List<String> keys) {
+        Map<String, List<String>> found = new HashMap<>();
+        synchronized (backend) {
+            for (String key : keys) {
+                Set<String> names = successors.get(kind + "/" + key);
+                if (names != null) {
+                    found.put(key, List.copyOf(names));
+                }
+            }
+        }
         return found;
     }
 
@@ -193,6 +205,7 @@ final class MemoryOutbox extends OutboxTable {
         sent.clear();
         begun.clear();
         fates.clear();
+        successors.clear();
     }
 
     private boolean isOpen(String label) {

@@ -6,7 +6,6 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -15,6 +14,7 @@ import java.util.TreeMap;
 import java.util.WeakHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import leasehold.Leasehold;
 import leasehold.Outbox;
@@ -23,6 +23,7 @@ import leasehold.TooLateException;
 import leasehold.internal.files.Links;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.OutboxTable;
+import leasehold.internal.jdbc.OutboxTable.Successor;
 import leasehold.internal.link.Link;
 import leasehold.internal.text.Say;
 import org.hibernate.SharedSessionContract;
@@ -35,8 +36,17 @@ import org.hibernate.engine.spi.SharedSessionContractImplementor;
  * before the commit: otherwise all transactions that assign one placeholder would wait for each other.
  */
 final class FileKeys {
-    /** A dropped key's successor is the key that its row got instead. */
-    private record Change(Set<String> added, Map<Duration, Set<String>> dropped, Map<String, String> successors) {}
+    /** In a collection, any new name may replace any old one. This limit bounds the records for a large collection. */
+    private static final int SUCCESSORS_PER_KEY = 20;
+
+    /** What a session has changed in the files of one kind since its last flush. */
+    private static final class Change {
+        final Set<String> added = new HashSet<>();
+        final Map<Duration, Set<String>> droppedByDelay = new TreeMap<>();
+        final Set<Successor> successors = new HashSet<>();
+        /** Each added key, with the name under which a row needs it. */
+        final Set<Successor> aliases = new HashSet<>();
+    }
 
     /** Added keys that are not locked yet. They must not refer to their session, which is their key in a weak map. */
     private record Unconfirmed(long since, Map<String, Set<String>> byKind) {}
@@ -50,6 +60,7 @@ final class FileKeys {
     private final AtomicBoolean hasWarned = new AtomicBoolean();
     private final AtomicLong minuteOfError = new AtomicLong(Long.MIN_VALUE);
     private volatile boolean isInstalled;
+    private volatile boolean hasFateTable;
 
     FileKeys(Leasehold client, Map<String, FileKind> settings) {
         this.client = client;
@@ -65,16 +76,25 @@ final class FileKeys {
         Set<String> names = keysIn(kind, after);
         Set<String> oldNames = keysIn(kind, before);
         Change change = unsent.computeIfAbsent(session, any -> new TreeMap<>())
-                .computeIfAbsent(kind, any -> new Change(new HashSet<>(), new TreeMap<>(), new HashMap<>()));
+                .computeIfAbsent(kind, any -> new Change());
         List<String> gained = names.stream().filter(name -> !oldNames.contains(name)).sorted().toList();
-        gained.forEach(name -> change.added.addAll(neededBy(kind, name)));
-        Set<String> dropped = new HashSet<>();
-        oldNames.forEach(name -> dropped.add(fileOf(kind, name)));
-        names.forEach(name -> dropped.remove(fileOf(kind, name)));
-        for (String key : dropped) {
-            change.dropped.computeIfAbsent(column.delay(), any -> new HashSet<>()).add(key);
-            if (!gained.isEmpty()) {
-                change.successors.put(key, fileOf(kind, gained.get(0)));
+        for (String name : gained) {
+            for (String key : neededBy(kind, name)) {
+                change.added.add(key);
+                change.aliases.add(new Successor(key, name));
+            }
+        }
+        Set<String> kept = names.stream().map(name -> fileOf(kind, name)).collect(Collectors.toSet());
+        List<String> successors = gained.stream().limit(SUCCESSORS_PER_KEY).toList();
+        for (String oldName : oldNames) {
+            String file = fileOf(kind, oldName);
+            if (!kept.contains(file)) {
+                change.droppedByDelay.computeIfAbsent(column.delay(), any -> new HashSet<>()).add(file);
+            }
+            if (!names.contains(oldName) && !successors.isEmpty()) {
+                for (String key : neededBy(kind, oldName)) { // The targets of a link get the successors too.
+                    successors.forEach(name -> change.successors.add(new Successor(key, name)));
+                }
             }
         }
     }
@@ -86,11 +106,10 @@ final class FileKeys {
         }
     }
 
-    /** A replaced file keeps its row, which knows the successor. */
     void drop(Connection connection, String kind, String name, Duration delay) throws SQLException {
         Outbox outbox = client.outbox(kind);
         String key = fileOf(kind, name);
-        if (hasOutbox(outbox.table(), connection) && outbox.table().successors(connection, kind, key).isEmpty()) {
+        if (hasOutbox(outbox.table(), connection)) {
             outbox.enqueue(connection, key, null, delay);
         }
     }
@@ -142,31 +161,52 @@ final class FileKeys {
             throws SQLException {
         Outbox outbox = client.outbox(kind);
         Set<String> all = new HashSet<>(change.added);
-        change.dropped.values().forEach(all::addAll);
+        change.droppedByDelay.values().forEach(all::addAll);
         if (all.isEmpty() || !hasOutbox(outbox.table(), connection)) {
             return;
         }
         long now = System.nanoTime();
         List<String> keys = OutboxTable.ordered(all);
-        if (change.dropped.isEmpty() && !connection.getAutoCommit()
-                && outbox.table().canConfirm(connection, kind, keys)) {
+        boolean onlyAdds = change.droppedByDelay.isEmpty() && change.successors.isEmpty();
+        if (onlyAdds && !connection.getAutoCommit() && outbox.table().canConfirm(connection, kind, keys)) {
             putOff(session, now).byKind.computeIfAbsent(kind, any -> new HashSet<>()).addAll(keys);
         } else if (!change.added.isEmpty()) {
-            // The dropped keys are locked with them, or two rows that exchange their files could deadlock.
-            List<String> verdicts = outbox.table().reference(connection, kind, keys);
-            for (int i = 0; i < keys.size(); i++) {
-                if (verdicts.get(i).equals("too_late") && change.added.contains(keys.get(i))) {
-                    throw tooLate(kind, keys.get(i));
-                }
+            Set<String> alreadySent = reference(connection, kind, keys, change.added);
+            // The worker that gets a sent key may have surveyed the unusual names already, so it is told of a new one.
+            change.aliases.stream().filter(alias -> alreadySent.contains(alias.key())).forEach(change.successors::add);
+        }
+        for (Map.Entry<Duration, Set<String>> dropped : change.droppedByDelay.entrySet()) {
+            outbox.enqueueAll(connection, dropped.getValue(), null, dropped.getKey());
+        }
+        change.successors.removeIf(successor -> successor.name().equals(successor.key()));
+        if (!change.successors.isEmpty() && hasFateTable(outbox.table(), connection)) {
+            outbox.table().addSuccessors(connection, kind, change.successors);
+        }
+    }
+
+    /**
+     * Returns the keys whose deletion could not be withdrawn, and which a worker will therefore check. It locks the
+     * dropped keys with the added ones, or two rows that exchange their files could deadlock.
+     */
+    private Set<String> reference(Connection connection, String kind, List<String> keys, Set<String> added)
+            throws SQLException {
+        List<String> verdicts = client.outbox(kind).table().reference(connection, kind, keys);
+        Set<String> alreadySent = new HashSet<>();
+        for (int i = 0; i < keys.size(); i++) {
+            if (verdicts.get(i).equals("too_late") && added.contains(keys.get(i))) {
+                throw tooLate(kind, keys.get(i));
+            }
+            if (verdicts.get(i).equals("sent")) {
+                alreadySent.add(keys.get(i));
             }
         }
-        for (Map.Entry<Duration, Set<String>> dropped : change.dropped.entrySet()) {
-            Map<String, String> replaced = new HashMap<>(change.successors);
-            replaced.keySet().retainAll(dropped.getValue());
-            List<String> cleared = dropped.getValue().stream().filter(key -> !replaced.containsKey(key)).toList();
-            outbox.enqueueAll(connection, cleared, null, dropped.getKey());
-            outbox.table().storeReplaced(connection, kind, replaced, dropped.getKey());
-        }
+        return alreadySent;
+    }
+
+    /** An outbox from before version 3 has none. */
+    private boolean hasFateTable(OutboxTable table, Connection connection) throws SQLException {
+        hasFateTable = hasFateTable || table.remembers(connection);
+        return hasFateTable;
     }
 
     /** H2 can have no outbox. On a server, a missing outbox is a fault, but no reason to fail a user's save. */

@@ -90,9 +90,9 @@ public final class DeleterContext implements StoreCheck.Evidence {
         return database.query(connection -> table.haveBegun(connection, kind, keys));
     }
 
-    /** Returns the successor of one queued file, or those of all queued files if the key is null. */
-    Map<String, String> successors(String key) throws Exception {
-        return database.query(connection -> table.successors(connection, kind, key));
+    Map<String, List<String>> successors(List<String> keys) throws Exception {
+        return database.query(
+                connection -> table.remembers(connection) ? table.successors(connection, kind, keys) : Map.of());
     }
 
     void list(String folder, Consumer<Store.Listed> each, BiConsumer<String, Exception> onUnreadable)

@@ -22,7 +22,7 @@ public record Fate(String name, String reason, boolean needsPurge, String succes
         return new Fate(name, reason, true, successor, isLost);
     }
 
-    public Fate forSuccessor(String newName, String doubt) {
-        return new Fate(name, doubt, false, newName, isLost);
+    public Fate forSuccessor(String newName) {
+        return new Fate(name, reason, false, newName, isLost);
     }
 }

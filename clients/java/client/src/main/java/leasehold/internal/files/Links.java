@@ -37,8 +37,13 @@ public final class Links {
     }
 
     static boolean canOpen(Store store, String name) throws Exception {
+        return store.exists(contentOf(store, name));
+    }
+
+    /** Returns the key of the object that has the content which this name opens. */
+    static String contentOf(Store store, String name) {
         String key = store.canonicalKey(name);
         List<String> targets = targetsOf(store, key);
-        return store.exists(targets.isEmpty() ? key : targets.get(targets.size() - 1));
+        return targets.isEmpty() ? key : targets.get(targets.size() - 1);
     }
 }

@@ -42,7 +42,7 @@ public final class Report {
     private final List<Finding> unreadableFolders = new ArrayList<>();
     private final Set<String> usedNames = new HashSet<>();
     private final Set<String> unusedNames = new HashSet<>();
-    private final Map<String, String> successors = new HashMap<>();
+    private final Map<String, List<String>> successors = new HashMap<>();
     private final Set<String> unlistedSuccessors = new HashSet<>();
     private Aliases aliases;
     private Inventory inventory;
@@ -63,6 +63,7 @@ public final class Report {
                 var openOrphans = new Orphans(context, this::emit)) {
             inventory = openInventory;
             orphans = openOrphans;
+            readSuccessors();
             readStore();
             readDatabase();
             compare();
@@ -79,9 +80,17 @@ public final class Report {
         }
     }
 
+    /** They are read before the listing, which then spares a call of the store for each replaced file. */
+    private void readSuccessors() throws Exception {
+        try (Spool queued = new Spool()) {
+            context.database.inTransaction(connection -> context.table.keys(connection, context.kind, queued::add));
+            queued.readPages(Usage.KEYS_PER_QUESTION, row -> row[0],
+                    page -> successors.putAll(context.successors(page)));
+        }
+        successors.values().forEach(unlistedSuccessors::addAll);
+    }
+
     private void readStore() throws Exception {
-        successors.putAll(context.successors(null));
-        unlistedSuccessors.addAll(successors.values());
         Instant oldUntil = Instant.now().minus(delay);
         context.list("", object -> addObject(object, oldUntil), this::addUnreadable);
         if (!readCounts.containsKey("objects")) {
@@ -221,7 +230,7 @@ public final class Report {
             reportCopy(facts, null);
             orphans.addUnused(facts.key, facts.copySize, Stage.LEAVING);
         } else if (facts.isQueued) {
-            emit(new Finding("queued", facts.key, facts.size, verdictOnUnused(facts.key)));
+            emit(new Finding("queued", facts.key, facts.size, verdictOnUnused(facts)));
             if (facts.size != null) {
                 orphans.addUnused(facts.key, facts.size, Stage.LEAVING);
             }
@@ -244,12 +253,15 @@ public final class Report {
         Links.targetsOf(context.store, key).forEach(orphans::protectDerived);
     }
 
-    private String verdictOnUnused(String key) throws Exception {
-        String successor = successors.get(key);
-        boolean isSuspect = unlistedSuccessors.contains(successor) || aliases.isLink(successor);
-        String doubt = isSuspect ? new Successors(context, key).doubt(successor) : null;
-        if (doubt != null) {
-            return "would be kept: " + doubt;
+    private String verdictOnUnused(Facts facts) throws Exception {
+        if (facts.size == null) {
+            return Say.NOTHING_TO_REMOVE.of();
+        }
+        List<String> suspects = successors.getOrDefault(facts.key, List.of()).stream()
+                .filter(name -> unlistedSuccessors.contains(name) || aliases.isLink(name)).toList();
+        Successors.Need need = new Successors(context, facts.key).findNeed(suspects);
+        if (need != null) {
+            return "would be kept: " + need.reason();
         }
         return context.hasQuarantine ? "would be quarantined" : "would be deleted";
     }

@@ -1,73 +1,119 @@
 package leasehold.internal.files;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.text.Normalizer;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import leasehold.internal.link.Wire;
 import leasehold.internal.text.Say;
 
-/**
- * Keeps a replaced file while its row's new name opens nothing. The rules are in tests/clients/rules/successors.txt.
- */
+/** Keeps a file for a row that has got another name. The rules are in tests/clients/rules/successors.txt. */
 public record Successors(DeleterContext context, String key) {
-    public static final Duration RECHECK = Duration.ofDays(7);
-    /** It ends a circle. */
-    private static final int RENAMES_MAX = 100;
+    /** The payload of the outbox's row for a file in doubt. {@code leasectl stuck} lists such rows. */
+    public static final JsonNode RECHECK = Wire.object().put("leasehold.recheck", true);
+    public static final Duration RECHECK_DELAY = Duration.ofDays(1);
 
-    /** Why the unused file must stay, or null. The row may have been renamed again since. */
-    public String doubt(String first) throws Exception {
-        String successor = first;
-        for (int round = 0; round < RENAMES_MAX && successor != null; round++) {
+    /**
+     * Why a file must stay although no row has its key.
+     *
+     * @param doubtfulSuccessor the name that a person must look into, or null if the row's name simply opens the file
+     */
+    public record Need(String reason, String doubtfulSuccessor) {}
+
+    /**
+     * Returns null if the file may go. It follows each successor that is neither stored nor used, because its row may
+     * have been renamed again.
+     */
+    public Need findNeed(List<String> successors) throws Exception {
+        Set<String> seen = new HashSet<>(successors);
+        seen.add(key);
+        Deque<String> pending = new ArrayDeque<>(successors);
+        while (!pending.isEmpty()) {
+            String successor = pending.pop();
             if (isStored(successor)) {
-                return mayBeOneFile(successor) && isUsed(successor) ? Say.SUCCESSOR_ALIKE.of(successor) : null;
+                Need need = needOfStored(successor);
+                if (need != null) {
+                    return need;
+                }
+            } else if (!context.findUsed(List.of(successor)).isEmpty()) {
+                return hasFile(key) ? new Need(Say.SUCCESSOR_MISSING.of(successor), successor) : null;
+            } else {
+                List<String> later = context.successors(List.of(successor)).getOrDefault(successor, List.of());
+                later.stream().filter(seen::add).forEach(pending::push);
             }
-            if (isUsed(successor)) {
-                return Say.SUCCESSOR_MISSING.of(successor);
-            }
-            successor = context.successors(successor).get(successor);
         }
         return null;
     }
 
-    private boolean isUsed(String successor) throws Exception {
-        return !context.findUsed(List.of(successor)).isEmpty();
+    /** A stored successor matters only if it is, or may be, another name for the same file. */
+    private Need needOfStored(String successor) throws Exception {
+        String file = context.store.canonicalKey(successor);
+        boolean isAlias = key.equals(file) || Links.targetsOf(context.store, file).contains(key);
+        if (!isAlias && !mayBeOneFile(successor)) {
+            return null;
+        }
+        Map<String, String> used = context.findUsed(List.of(successor));
+        if (used.isEmpty()) {
+            return null;
+        }
+        if (isAlias) {
+            String column = Objects.toString(used.get(successor), "your check");
+            return new Need(Say.NAMED_OTHERWISE.of(column, successor), null);
+        }
+        return new Need(Say.SUCCESSOR_ALIKE.of(successor), successor);
+    }
+
+    /** Tells whether the content that the name leads to is in its place or in the quarantine. */
+    private boolean hasFile(String name) throws Exception {
+        String content = Links.contentOf(context.store, name);
+        if (context.store.exists(content)) {
+            return true;
+        }
+        return context.hasQuarantine && !context.quarantine.copiesOf(content).isEmpty();
     }
 
     private boolean isStored(String successor) throws Exception {
         try {
-            return Links.canOpen(context.store, successor)
-                    || context.hasQuarantine && !context.quarantine.copiesOf(successor).isEmpty();
+            return hasFile(successor);
         } catch (InterruptedException interrupt) {
             throw interrupt;
         } catch (Exception refusal) {
-            return !givesAnswers();
+            return mayOnlyDelete();
         }
     }
 
-    /** Tells a name that the store refuses from a worker that may only delete, which cannot have a quarantine. */
-    private boolean givesAnswers() throws Exception {
+    /** Tells such a worker, which cannot have a quarantine, from a store that refuses only the successor's name. */
+    private boolean mayOnlyDelete() throws Exception {
         try {
             Links.canOpen(context.store, key);
-            return true;
+            return false;
         } catch (Exception error) {
             if (context.hasQuarantine || error instanceof InterruptedException) {
                 throw error;
             }
-            return false;
+            return true;
         }
     }
 
-    /** A file system may ignore case, and a store may tidy names without telling how. */
+    /** A store may ignore case or tidy names without telling how. */
     private boolean mayBeOneFile(String successor) throws Exception {
-        if (!folded(key).equals(folded(successor))) {
+        if (!tidied(key).equals(tidied(successor))) {
             return false;
         }
-        return context.store instanceof FolderStore folder ? folder.isOneFile(key, successor) : context.store.exists(key);
+        if (context.store instanceof FolderStore folder) {
+            return folder.isOneFile(key, successor);
+        }
+        return context.store.exists(key);
     }
 
-    private static List<String> folded(String name) {
+    private static List<String> tidied(String name) {
         Deque<String> parts = new ArrayDeque<>();
         for (String part : Normalizer.normalize(name, Normalizer.Form.NFC).toLowerCase(Locale.ROOT).split("[/\\\\]")) {
             if (part.equals("..")) {

@@ -25,10 +25,6 @@ public class OutboxTable {
     private static final int MYSQL_NO_SUCH_ROUTINE = 1305;
     /** At three bytes each, well below the smallest max_allowed_packet that a supported server has by default. */
     private static final int CHARACTERS_PER_CALL = 500_000;
-    /** In the payload of a replaced file: the key that its row got instead. */
-    private static final String SUCCESSOR = "leasehold.successor";
-    /** With the longest keys, a statement then has under 3 MB. */
-    private static final int REPLACED_PER_CALL = 500;
     /** The SQLSTATE of {@code lockSent} in a copy or a restore. */
     public static final String HELD = "55000";
     private static final String PAYLOAD_AND_DELAY = ", ?::text::jsonb, ? * interval '1 s'";
@@ -59,12 +55,8 @@ public class OutboxTable {
          WHERE i.payload IS NULL AND NOT i.has_begun
            AND (SELECT f.fate FROM %2$s f WHERE f.kind = ? AND f.name = i.name) = 'quarantined' LIMIT 1000""";
 
-    private static final String SUCCESSORS = """
-        SELECT name, COALESCE(next_payload, payload)::jsonb ->> '%s'
-          FROM lease_outbox.item WHERE kind = ? AND COALESCE(next_payload, payload) LIKE ?""".formatted(SUCCESSOR);
-    private static final String SUCCESSORS_MYSQL = """
-        SELECT CONVERT(name USING utf8mb4), JSON_UNQUOTE(JSON_EXTRACT(COALESCE(next_payload, payload), '$."%s"'))
-          FROM leasehold_outbox WHERE kind = ? AND COALESCE(next_payload, payload) LIKE ?""".formatted(SUCCESSOR);
+    /** A name that a row has got in place of a file's key. */
+    public record Successor(String key, String name) {}
 
     public static boolean isKey(String key) {
         try {
@@ -97,62 +89,27 @@ public class OutboxTable {
 
     /** One statement for a page of keys, each with its own payload. */
     public void storeEach(Connection connection, String kind, Map<String, JsonNode> payloads) throws SQLException {
-        storeEach(connection, kind, payloads, Duration.ZERO);
-    }
-
-    public void storeEach(Connection connection, String kind, Map<String, JsonNode> payloads, Duration delay)
-            throws SQLException {
         List<String> keys = ordered(payloads.keySet());
         if (Dialect.of(connection) == Dialect.POSTGRESQL) {
-            firsts(connection, "SELECT count(lease_outbox.enqueue(?, e ->> 0, e -> 1, ? * interval '1 s')) "
-                    + "FROM jsonb_array_elements(?::text::jsonb) e", kind, delay.toMillis() / 1000.0,
+            firsts(connection, "SELECT count(lease_outbox.enqueue(?, e ->> 0, e -> 1)) "
+                    + "FROM jsonb_array_elements(?::text::jsonb) e", kind,
                     json(keys.stream().map(key -> List.of(key, payloads.get(key))).toList()));
             return;
         }
-        String later = delay.isZero() ? "" : " + INTERVAL " + delay.toMillis() * 1000 + " MICROSECOND";
-        String marks = String.join(", ", Collections.nCopies(keys.size(), "(?, ?, ?, UTC_TIMESTAMP(6)" + later + ")"));
+        String marks = String.join(", ", Collections.nCopies(keys.size(), "(?, ?, ?, UTC_TIMESTAMP(6))"));
         firsts(connection, ENQUEUE_EACH_MYSQL.formatted(marks), keys.stream()
                 .flatMap(key -> Stream.of(kind, Wire.utf8(key), payloads.get(key).toString())).toArray());
     }
 
-    /** Enqueues valid keys, each with its successor. */
-    public void storeReplaced(Connection connection, String kind, Map<String, String> successors, Duration delay)
+    public void addSuccessors(Connection connection, String kind, Collection<Successor> successors)
             throws SQLException {
-        List<String> keys = ordered(successors.keySet());
-        if (successors.values().stream().distinct().count() == 1) {
-            store(connection, kind, keys, Wire.object().put(SUCCESSOR, successors.get(keys.get(0))), delay);
-            return;
-        }
-        for (int at = 0; at < keys.size(); at += REPLACED_PER_CALL) {
-            Map<String, JsonNode> payloads = new HashMap<>();
-            for (String key : keys.subList(at, Math.min(keys.size(), at + REPLACED_PER_CALL))) {
-                payloads.put(key, Wire.object().put(SUCCESSOR, successors.get(key)));
-            }
-            storeEach(connection, kind, payloads, delay);
-        }
+        SuccessorRecords.write(connection, kind, successors);
     }
 
-    /** Null unless this is the payload of a replaced file. */
-    public static String successorIn(JsonNode payload) {
-        return payload == null ? null : payload.path(SUCCESSOR).textValue();
-    }
-
-    /** That of one queued file, or those of all if the key is null. */
-    public Map<String, String> successors(Connection connection, String kind, String key) throws SQLException {
-        Map<String, String> found = new HashMap<>();
-        if (key == null && !isInstalled(connection)) {
-            return found;
-        }
-        boolean isMysql = Dialect.of(connection) == Dialect.MYSQL;
-        String sql = isMysql ? SUCCESSORS_MYSQL : SUCCESSORS;
-        List<Object> arguments = new ArrayList<>(List.of(kind, "%" + SUCCESSOR + "%"));
-        if (key != null) {
-            sql += " AND name = ?";
-            arguments.add(isMysql ? Wire.utf8(key) : key);
-        }
-        Dialect.query(connection, sql, arguments.toArray()).stream().filter(row -> row.get(1) != null)
-                .forEach(row -> found.put(row.get(0), row.get(1)));
-        return found;
+    /** Returns the successors of each key that has any. It takes at most a bundle of keys. */
+    public Map<String, List<String>> successors(Connection connection, String kind, List<String> keys)
+            throws SQLException {
+        return SuccessorRecords.read(connection, kind, keys);
     }
 
     /** Returns withdrawn, none or too_late. */

@@ -3,6 +3,8 @@ package leasehold.internal.text;
 /** Written by tools/findings/generate.py from findings/. Do not edit. */
 public interface Say {
     Message NAME_TAKEN = new Message("name_taken", "the name {0} belongs to a job in the database {1}, and {2} has no record of that job. If it is a copy, such as staging, stop its job, which would pay again under any name. Give this job another name only if it is another application's. If the other job is gone for good, free its name with leasectl retire");
+    Message SUCCESSOR_MISSING = new Message("successor_missing", "its row now names {0}, which the store does not have");
+    Message SUCCESSOR_ALIKE = new Message("successor_missing", "its row now names {0}, which may be the same file in this store");
     Message OUTBOX_HELD = new Message("outbox_held", "{0} releases nothing, because this outbox is held as a copy or a restore. Stop the job in a copy. After a restore, run 'leasectl outbox restored {1}'. If the database has only moved, run 'leasectl outbox allow {1} --move'");
     Message TRANSFER_UNDECIDED = new Message("transfer_undecided", "the bank may or may not have made it");
     Message TRANSFER_REFUSED = new Message("transfer_refused", "refused, and nothing was paid");
@@ -88,8 +90,6 @@ public interface Say {
     Message PROBE_REFUSED = new Message("store_unfit", "the quarantine is untested, because the store has refused a probe: {0}");
     Message QUARANTINE_GUESSABLE = new Message("store_unfit", "the store does not create or list folders in the quarantine, so a deleted file lies at .quarantine/KEY, where anybody can guess it: make the store do both, or make sure that nothing serves that folder");
     Message STORE_DOWN = new Message("store_down", "the store has failed for {0} files in a row, so the bundle waits: {1}");
-    Message SUCCESSOR_MISSING = new Message("successor_missing", "its row now names {0}, which the store does not have");
-    Message SUCCESSOR_ALIKE = new Message("successor_missing", "its row now names {0}, which may be the same file in this store");
     Message FILE_LOST = new Message("file_lost", "{0} names it, but the store did not have it: other code may have deleted it directly");
     Message COPIES_REMAIN = new Message("copies_remain", "the file is deleted, but these copies or versions remain: {0}");
     Message TABLES_UNSEEN = new Message("tables_unseen", "{0} cannot see which tables its chunks use, so it will not report one that is unprotected{1}");
@@ -185,6 +185,8 @@ public interface Say {
     Message NAMED_OTHERWISE = new Message(null, "{0}, as {1}");
     Message DERIVED_FROM = new Message(null, "its name seems to be derived from {0}, which is in use or may come back; if it is not needed, erase it");
     Message COLUMN_FOUND = new Message(null, "{0} {1} of the names, such as {2} (declare the column if its rows need the files; ignore it if it is a log or an index of thumbnails, which would keep replaced files for good)");
+    Message NOTHING_TO_REMOVE = new Message(null, "nothing would be removed, because the store does not have it");
+    Message SUCCESSOR_UNRECORDED = new Message(null, "a row's old file is deleted even if its new name opens nothing, until 'leasectl apply' lets this login write leasehold_fate: {0}");
     Message KEY_TAKEN = new Message(null, "the store has another file with this key");
     Message RESTORE_BUSY = new Message(null, "a worker is moving or purging it: try again");
     Message PIN_NOT_FOUND = new Message(null, "{0} has not finished: a new connection does not find its pin, so the database may have failed over");
