@@ -47,6 +47,10 @@ _NOT_BEGUN = {
     sql.POSTGRESQL: "SELECT 1 FROM lease_outbox.item WHERE kind = %s AND name = %s AND NOT has_begun",
     sql.MYSQL: "SELECT 1 FROM leasehold_outbox WHERE kind = %s AND name = UNHEX(%s) AND NOT has_begun",
 }
+_SINCE_SENT = """SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint - max(serial)
+    FROM lease_outbox.item WHERE kind = %s AND name = ANY (%s::text[])"""
+_SINCE_SENT_MYSQL = """SELECT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) - MAX(serial)
+    FROM leasehold_outbox WHERE kind = %s AND name IN ({})"""
 # `reference` makes a purge a check that is due now, so it is among the last rows to become due, or has been sent.
 _WANTED_BACK = """SELECT i.name FROM (
     (SELECT name, payload, has_begun FROM {rows} WHERE kind = %s AND {waits} AND due_at <= {now}
@@ -94,6 +98,17 @@ def have_begun(connection: sql.Connection, kind: str, keys: list[str]) -> bool:
     with _dialect_of(connection) as dialect:
         names = (key.encode().hex() if dialect == sql.MYSQL else key for key in keys)
         return not any(sql.rows(connection, _NOT_BEGUN[dialect], [kind, name]) for name in names)
+
+
+def seconds_since_sent(connection: sql.Connection, kind: str, keys: list[str]) -> float:
+    """Returns the time since a forwarder first sent the newest of these keys. A row's serial is that moment."""
+    with _dialect_of(connection) as dialect:
+        if dialect == sql.MYSQL:
+            query = _SINCE_SENT_MYSQL.format(", ".join(["UNHEX(%s)"] * len(keys)))
+            (microseconds,) = sql.select(connection, query, kind, *(key.encode().hex() for key in keys))
+        else:
+            (microseconds,) = sql.select(connection, _SINCE_SENT, kind, keys)
+    return max(0, int(microseconds or 0)) / 1e6
 
 
 def wanted_back(connection: sql.Connection, kind: str) -> list[str]:

@@ -11,6 +11,9 @@ from .aliases import Aliases
 _LIFETIME_FACTOR_MIN = 30
 _LIFETIME_FACTOR_PER_S = 100
 _LIFETIME_MAX_S = 86400
+# A batch that needs a newer survey waits a little, so that one survey serves all the keys that are sent meanwhile.
+_REST_FACTOR = 9
+_REST_MAX_S = 10
 
 
 class AliasCache:
@@ -20,14 +23,24 @@ class AliasCache:
         self._lifetime_max_s = _LIFETIME_MAX_S if quarantine is None else min(_LIFETIME_MAX_S, quarantine)
         self._lock = threading.Lock()
         self._aliases: Aliases | None = None
+        self._began_at = -math.inf
         self._expires_at = -math.inf
+        self._rests_until = -math.inf
 
-    def recent(self, survey: Callable[[], Aliases]) -> Aliases:
+    def recent(self, survey: Callable[[], Aliases], not_before: float = -math.inf) -> Aliases:
+        """Returns the result of a survey that has not expired, and began at `not_before` or later."""
         with self._lock:
-            began = time.monotonic()
-            if self._aliases is None or began >= self._expires_at:
-                self._aliases = survey()
-                seconds = time.monotonic() - began
-                lifetime = seconds * max(_LIFETIME_FACTOR_MIN, _LIFETIME_FACTOR_PER_S * seconds)
-                self._expires_at = time.monotonic() + min(lifetime, self._lifetime_max_s)
+            now = time.monotonic()
+            if self._aliases and now < self._expires_at:
+                if self._began_at >= not_before:
+                    return self._aliases
+                time.sleep(max(0, self._rests_until - now))
+            began_at = time.monotonic()
+            self._aliases = survey()
+            ended_at = time.monotonic()
+            seconds = ended_at - began_at
+            lifetime = seconds * max(_LIFETIME_FACTOR_MIN, _LIFETIME_FACTOR_PER_S * seconds)
+            self._began_at = began_at
+            self._expires_at = ended_at + min(lifetime, self._lifetime_max_s)
+            self._rests_until = ended_at + min(seconds * _REST_FACTOR, _REST_MAX_S)
             return self._aliases

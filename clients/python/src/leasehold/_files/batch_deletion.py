@@ -5,6 +5,7 @@ One transaction checks the keys. The worker then changes the store, and a second
 
 import contextlib
 import json
+import math
 import random
 import time
 from collections import defaultdict
@@ -23,6 +24,7 @@ from .calls import Loop, require_done, result_of, transaction_on_loop
 from .engine import DeleterEngine
 from .outage import FAILURES_IN_A_ROW
 from .quarantine import PURGE, Fate
+from .store import Spelling
 from .store_check import StoreCheckFailed
 
 T = TypeVar("T")
@@ -60,7 +62,7 @@ class BatchDeletion:
 
     def run(self) -> None:
         self._require_working_store()
-        self._aliases = self._engine.recent_aliases(self._kind)
+        self._aliases = self._engine.recent_aliases(self._kind, self._earliest_survey())
         with self._transaction() as connection:
             self._check_keys(connection)
             self._begin_deletions(connection)
@@ -83,6 +85,17 @@ class BatchDeletion:
         if delay := self._engine.outages.delay_for(self._lease.name, time.monotonic()):
             self._lease.later(delay, fault)
         raise StoreCheckFailed(fault)  # Dead items raise an alert even if the kind has no brake.
+
+    def _earliest_survey(self) -> float:
+        """Without a quarantine, no second check follows. So the survey must have begun after the keys were sent."""
+        store = self._options.store
+        if self._options.has_quarantine or _backend.current.outboxes:
+            return -math.inf
+        if not store or store._spelling() is Spelling.EXACT:
+            return -math.inf
+        with self._transaction() as connection:
+            seconds = self._call(connection, outbox.seconds_since_sent, self._kind, self._keys)
+            return time.monotonic() - seconds
 
     def _check_keys(self, connection: sql.Connection) -> None:
         self._sent = set(self._call(connection, self._table.lock_sent, self._kind, sorted(self._keys)))

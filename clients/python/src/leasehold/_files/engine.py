@@ -97,7 +97,7 @@ class DeleterEngine:
                 aliases=aliases,
             )
 
-    def recent_aliases(self, kind: str) -> Aliases | None:
+    def recent_aliases(self, kind: str, not_before: float) -> Aliases | None:
         """Returns None if the Deleter has no store."""
         store = self.options.store
         if not store:
@@ -111,7 +111,7 @@ class DeleterEngine:
 
         if _backend.current.cluster is not None:  # In the test kit, a week passes at once.
             return survey()
-        return self._alias_cache.recent(survey)
+        return self._alias_cache.recent(survey, not_before)
 
     def check_store(self, kind: str, due_keys: list[str]) -> str | None:
         """Logs and returns what is wrong with the store. Without keys, it tests each of the store's storages."""

@@ -75,7 +75,7 @@ final class BatchDeletion {
     void run() throws Exception {
         requireWorkingStore();
         if (options.store != null) {
-            context = engine.batchContext(lease.client, kind);
+            context = engine.batchContext(lease.client, kind, keys);
         }
         engine.inTransaction(lease.client, lease, connection -> {
             checkKeys(connection);

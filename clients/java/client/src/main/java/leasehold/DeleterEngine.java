@@ -39,12 +39,12 @@ final class DeleterEngine {
     }
 
     /** Returns the context for a batch, which reuses a recent survey of the aliases. */
-    DeleterContext batchContext(Leasehold client, String kind) throws Exception {
+    DeleterContext batchContext(Leasehold client, String kind, List<String> keys) throws Exception {
         DeleterContext context = context(client, kind);
         if (client.backend.isInProcess()) { // In the test kit, a week passes at once.
             context.useAliases(context.survey());
         } else {
-            context.useAliases(aliasCache.recent(context::survey));
+            context.useAliases(aliasCache.recent(context::survey, context.earliestSurvey(keys)));
         }
         return context;
     }

@@ -1,6 +1,7 @@
 package leasehold.internal.files;
 
 import java.io.UncheckedIOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -10,6 +11,7 @@ import java.util.function.Consumer;
 import leasehold.LeaseException;
 import leasehold.Store;
 import leasehold.internal.jdbc.OutboxTable;
+import leasehold.internal.link.Link;
 import leasehold.internal.text.Say;
 
 /** The store and the database of one kind, as one batch, report, restore or erasure uses them. */
@@ -49,6 +51,15 @@ public final class DeleterContext implements StoreCheck.Evidence {
             });
         }
         return surveyed;
+    }
+
+    /** Without a quarantine, no second check follows. So the survey must have begun after the keys were sent. */
+    public long earliestSurvey(List<String> keys) throws Exception {
+        if (hasQuarantine || Spelling.of(store) == Spelling.EXACT) {
+            return Long.MIN_VALUE;
+        }
+        Duration age = database.query(connection -> table.timeSinceSent(connection, kind, keys));
+        return Link.now() - age.toMillis();
     }
 
     public void useAliases(Aliases surveyed) {

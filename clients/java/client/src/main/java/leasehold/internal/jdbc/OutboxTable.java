@@ -55,6 +55,13 @@ public class OutboxTable {
          WHERE i.payload IS NULL AND NOT i.has_begun
            AND (SELECT f.fate FROM %2$s f WHERE f.kind = ? AND f.name = i.name) = 'quarantined' LIMIT 1000""";
 
+    private static final String SINCE_SENT = """
+        SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint - max(serial)
+          FROM lease_outbox.item WHERE kind = ? AND name = ANY (%s)""".formatted(KEYS);
+    private static final String SINCE_SENT_MYSQL = """
+        SELECT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) - MAX(serial)
+          FROM leasehold_outbox WHERE kind = ? AND name IN (%s)""";
+
     /** A name that a row has got in place of a file's key. */
     public record Successor(String key, String name) {}
 
@@ -207,6 +214,22 @@ public class OutboxTable {
             }
         }
         return true;
+    }
+
+    /** Returns the time since a forwarder first sent the newest of these keys. A row's serial is that moment. */
+    public Duration timeSinceSent(Connection connection, String kind, List<String> keys) throws SQLException {
+        String microseconds;
+        if (Dialect.of(connection) == Dialect.MYSQL) {
+            String sql = SINCE_SENT_MYSQL.formatted(String.join(", ", Collections.nCopies(keys.size(), "?")));
+            Object[] arguments = Stream.concat(Stream.of(kind), keys.stream().map(Wire::utf8)).toArray();
+            microseconds = firsts(connection, sql, arguments).get(0);
+        } else {
+            microseconds = firsts(connection, SINCE_SENT, kind, json(keys)).get(0);
+        }
+        if (microseconds == null) {
+            return Duration.ZERO;
+        }
+        return Duration.ofMillis(Math.max(0, Long.parseLong(microseconds)) / 1000);
     }
 
     /** Quarantined files whose check is due. It reads a bounded number of rows, however many wait. */
