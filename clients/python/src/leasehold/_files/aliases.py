@@ -11,6 +11,10 @@ from typing import Any
 
 from .. import _say as say
 from .._outbox import is_key
+from .columns import Use
+from .encodings import readings
+from .folding import folded, usual_spellings
+from .mentions import Mentions
 from .spool import pages
 from .store import LINKS_MAX, Store
 from .usage import KEYS_PER_QUESTION, find_used
@@ -24,10 +28,12 @@ class Aliases:
     def __init__(self, store: Store) -> None:
         self._store = store
         self._links: Prefixes = defaultdict(set)
+        self._folded_links: Prefixes = defaultdict(set)
         self._spellings: Prefixes = defaultdict(set)
         self._link_keys: set[str] = set()
         for link, target in store._links():
             self._links[target].add(link)
+            self._folded_links[folded(target)].add(folded(link))
             self._link_keys.add(link)
 
     def learn(self, names_and_keys: Iterable[tuple[str, str]]) -> None:
@@ -48,26 +54,57 @@ class Aliases:
     def is_target(self, key: str) -> bool:
         return key in self._links
 
-    def is_linked(self, key: str) -> bool:
-        """Whether a link leads to the file, or to one of its folders."""
-        return bool(_rewritten({key}, self._links))
+    def linked_or_folded(self, keys: list[str]) -> list[str]:
+        """Returns the keys whose files a row can open under a tidy name that is not the key."""
+        linked = {key for key in keys if _rewritten({key}, self._links)}
+        return sorted(linked.union(self._store._folded_among(keys)))
 
-    def find_used(self, keys: list[str], in_use: Callable[[list[str]], Any]) -> dict[str, str | None]:
-        """Returns the keys whose files are used under any name, with the reasons."""
+    def find_used(
+        self, keys: list[str], in_use: Callable[[list[str]], Any], all_uses: Callable[[], Iterable[Use]]
+    ) -> dict[str, str | None]:
+        """Returns the keys whose files are used under any name, with the reasons. `all_uses` reads every row."""
         used = find_used(keys, in_use)
+        unnamed = [key for key in keys if not used.get(key)]
+        folded_keys = set(self._store._folded_among(unnamed))
         keys_by_name = defaultdict[str, list[str]](list)
-        for key in keys:
-            if not used.get(key):
-                for name in self._other_names(key):
-                    keys_by_name[name].append(key)
+        for key in unnamed:
+            for name in self._other_names(key, is_folded=key in folded_keys):
+                keys_by_name[name].append(key)
         for names in pages(sorted(keys_by_name), max(len(keys), KEYS_PER_QUESTION)):
             for name, column in find_used(names, in_use).items():
                 reason = say.NAMED_OTHERWISE(column, self._store._name_of(name)) if column else None
                 used |= {key: reason for key in keys_by_name[name] if not used.get(key)}
+        if remaining := [key for key in folded_keys if not used.get(key)]:
+            used.update(self._find_in_any_spelling(remaining, all_uses()))
         return used
 
-    def _other_names(self, key: str) -> set[str]:
+    def _find_in_any_spelling(self, keys: list[str], uses: Iterable[Use]) -> dict[str, str]:
+        """No index can be asked for every case of a name, so this compares the keys with all rows."""
+        store = self._store
+        spelling = store._spelling()
+        keys_by_alias = defaultdict[str, list[str]](list)
+        keys_by_name = defaultdict[str, list[str]](list)
+        for key in keys:
+            for alias in _with_links(folded(store.canonical_key(key)), self._folded_links):
+                keys_by_alias[alias].append(key)
+                keys_by_name[store._name_of(alias)].append(key)
+        mentions = Mentions(keys_by_name)
+        found: dict[str, str] = {}
+        for use in uses:
+            if use.type in ("key", "possible key"):
+                name = store._name_of(use.value)
+                file = store.canonical_key(use.value) if spelling.may_change(name) else use.value
+                for key in keys_by_alias.get(folded(file), ()):
+                    found[key] = say.NAMED_OTHERWISE(use.column.label, name)
+            elif use.type == "text":
+                for name in mentions.find(folded("\n".join(readings(use.value)))):
+                    found |= dict.fromkeys(keys_by_name[name], use.column.label)
+        return found
+
+    def _other_names(self, key: str, is_folded: bool) -> set[str]:
         names = _with_links(self._store.canonical_key(key), self._links)
+        if is_folded:  # A pattern or the application's own check can only be asked for single names.
+            names |= usual_spellings(key)
         names |= _rewritten(names, self._spellings)
         return set(filter(is_key, names - {key}))
 

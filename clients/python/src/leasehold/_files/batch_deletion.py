@@ -21,6 +21,7 @@ from .._link.kafka import log
 from . import legacy_quarantine, successors, usage
 from .aliases import Aliases
 from .calls import Loop, require_done, result_of, transaction_on_loop
+from .columns import all_uses
 from .engine import DeleterEngine
 from .outage import FAILURES_IN_A_ROW
 from .quarantine import PURGE, Fate
@@ -110,7 +111,7 @@ class BatchDeletion:
 
         if not self._aliases:
             return usage.find_used(keys, in_use)
-        return self._aliases.find_used(keys, in_use)
+        return self._aliases.find_used(keys, in_use, lambda: all_uses(self._options.in_use, connection))
 
     def _begin_deletions(self, connection: sql.Connection) -> None:
         unused = self._sent.difference(self._used)

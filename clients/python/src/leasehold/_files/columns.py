@@ -207,6 +207,11 @@ class Columns:
         return lambda _: False
 
 
+def all_uses(in_use: object, connection: sql.Connection) -> Iterable[Use]:
+    """Reads every row of a check's columns. A function of the application's own has no known columns."""
+    return in_use._uses(connection) if isinstance(in_use, Columns) else ()
+
+
 def _find_in_texts(reader: ColumnReader, column: TableColumn, keys: list[str]) -> Iterator[str]:
     patterns = []
     if len(keys) <= _PATTERNS_PER_QUERY and column.category != "bytes":

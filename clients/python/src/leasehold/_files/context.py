@@ -10,7 +10,7 @@ from .. import _say as say
 from .._db import outbox, sql
 from .._errors import LeaseError
 from .aliases import Aliases
-from .columns import Columns
+from .columns import Columns, all_uses
 from .quarantine import Quarantine, original_of
 from .spool import pages
 from .store import OnUnreadable, Spelling, Store
@@ -54,7 +54,8 @@ class DeleterContext:
         for page in pages(keys, page_size):
             self.aliases = self.aliases or self.survey()
             with self.begin() as connection:
-                used |= self.aliases.find_used(page, partial(self.in_use, connection))
+                in_use = partial(self.in_use, connection)
+                used |= self.aliases.find_used(page, in_use, partial(all_uses, self.in_use, connection))
         return used
 
     def successors(self, keys: list[str]) -> dict[str, list[str]]:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from .. import _say as say
 from .._link.kafka import log
+from .folding import folded_among
 from .quarantine import original_of
 from .store import HIDDEN, QUARANTINE, Listed, OnUnreadable, Spelling, Store, is_untidy
 
@@ -105,6 +106,9 @@ class FolderStore(Store):
                     yield f"{key}/", target
                 else:
                     yield original_of(key) or key, target
+
+    def _folded_among(self, keys: list[str]) -> list[str]:
+        return folded_among(str(self._root), keys)
 
     def _may_be_one_file(self, key: str, other: str) -> bool:
         with contextlib.suppress(FileNotFoundError):

@@ -25,7 +25,7 @@ from .usage import KEYS_PER_QUESTION
 T = TypeVar("T")
 _USED_SAMPLE = 10_000
 _PROGRESS_EVERY = 50_000
-_KEYS_PER_CHECK = 1000
+_KEYS_PER_CHECK = 20_000  # On a file system that folds names, each check reads all rows.
 _MANY_MISMATCHES = 10
 
 
@@ -157,7 +157,7 @@ class Report:
         if not self._context.columns:
             return self._context.find_used(keys)
         used: dict[str, str | None] = dict(self._columns._named_in_code(keys))
-        aliased = [key for key in keys if key not in used and self._aliases.is_linked(key)]
+        aliased = self._aliases.linked_or_folded([key for key in keys if key not in used])
         # A column gives no reason if only its lenient collation matches, and then the row opens another file.
         return used | {key: reason for key, reason in self._context.find_used(aliased).items() if reason}
 

@@ -101,6 +101,10 @@ class Store(abc.ABC):
         key = self.canonical_key(name)
         return all(map(self.exists, [key, *self._targets_of(key)]))
 
+    def _folded_among(self, _keys: list[str]) -> list[str]:
+        """Returns the keys whose files also open in another case or Unicode form."""
+        return []
+
     def _may_be_one_file(self, _key: str, _other: str) -> bool:
         """Whether two keys may open one file. They differ only in a way that some stores ignore."""
         return True

@@ -79,6 +79,9 @@ class _GroupStore(Store):
     def _links(self) -> Iterator[tuple[str, str]]:
         return (link for member in self._members for link in member._links())
 
+    def _folded_among(self, keys: list[str]) -> list[str]:
+        return [key for member in self._members for key in member._folded_among(keys)]
+
     def _may_be_one_file(self, key: str, other: str) -> bool:
         return any(member._may_be_one_file(key, other) for member in self._members)
 

@@ -1,14 +1,10 @@
 """The worker's side: whether any model or declared column still refers to a file."""
 
-import contextlib
-import os
-from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from django.conf import settings
 from django.core.exceptions import SuspiciousFileOperation
-from django.core.files.storage import FileSystemStorage
 from django.db import DEFAULT_DB_ALIAS, connections, router
 from django.db.backends.utils import split_identifier
 from django.dispatch import Signal
@@ -20,7 +16,7 @@ from .._files.spool import pages
 from .._files.store import Store
 from . import _direct, _files, _static
 from ._names import Names
-from ._storages import Archived, Storages, locate
+from ._storages import Archived, Storages, by_storage, locate
 
 _STRICT_SETTINGS = "LEASEHOLD_FILES_COLUMNS", "LEASEHOLD_FILES_IGNORE", "LEASEHOLD_FILES_ROUTE"
 _VALUES_PER_PAGE = 1000
@@ -64,7 +60,7 @@ class _ModelColumns(Columns):
 
     def _named_in_code(self, keys: list[str]) -> dict[str, str]:
         used: dict[str, str] = {}
-        for storage, keys_by_name in _by_storage(keys):
+        for storage, keys_by_name in by_storage(keys):
             found = super()._named_in_code(list(keys_by_name))
             for field in _files.all_fields():
                 if _files.overlap(_files.storage_in(field), storage):
@@ -75,7 +71,7 @@ class _ModelColumns(Columns):
     def _named_in_columns(self, db: Any, keys: list[str]) -> dict[str, str]:
         used: dict[str, str] = {}
         fields = _fields_with_databases(db.alias)
-        for storage, keys_by_name in _by_storage(keys):
+        for storage, keys_by_name in by_storage(keys):
             found = super()._named_in_columns(db, list(keys_by_name))
             for field, alias in fields:
                 names = _files.names_in(_files.storage_in(field), storage, keys_by_name)
@@ -173,20 +169,6 @@ def _translate(names: Iterable[str], storage: Any, other: Any) -> dict[str, str]
     return {ours: theirs for theirs, ours in _files.names_in(other, storage, names).items()}
 
 
-def _by_storage(keys: list[str]) -> Iterator[tuple[Any, dict[str, str]]]:
-    """Yields each storage with its keys, by the names of their files."""
-    by_label: dict[str, dict[str, str]] = defaultdict(dict)
-    for key in keys:
-        label, name = _files.split(key)
-        by_label[label][name] = key
-    for label, keys_by_name in by_label.items():
-        try:
-            storage = _files.storage_of(label)
-        except _files.BadKey:  # The deletion reports this later, and fails only these keys.
-            continue
-        yield storage, keys_by_name
-
-
 def _as_keys(uses: list[Use], storage: Any, watched: dict[str, Any]) -> Iterator[Use]:
     """Turns the names in a field of this storage into keys of each watched storage that may have their files."""
     yield from (use for use in uses if use.type == "unchecked")
@@ -241,15 +223,4 @@ def _fields_with_databases(own: str) -> list[tuple[Any, str]]:
 def _referenced(field: Any, alias: str, names: list[str], scope: Scope) -> dict[str, str]:
     """Compares exactly, because the column's collation may ignore case, accents and trailing spaces."""
     found = _column_of(field)._find(connections[alias], names, scope)
-    if isinstance(field.storage, FileSystemStorage):  # the file system may be as lenient as the collation
-        others = {_identity(field.storage, name): found[name] for name in found.keys() - names}
-        others.pop(None, None)
-        found |= {name: others[one] for name in names if others and (one := _identity(field.storage, name)) in others}
     return {name: found[name] for name in names if name in found}
-
-
-def _identity(storage: Any, name: str) -> tuple[int, int] | None:
-    with contextlib.suppress(OSError, ValueError, SuspiciousFileOperation):
-        if os.path.isfile(path := storage.path(name)):
-            return (status := os.stat(path)).st_dev, status.st_ino
-    return None

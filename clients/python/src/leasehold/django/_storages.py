@@ -1,6 +1,7 @@
 """The storages of the registered fields, as one Store whose keys are those of the outbox."""
 
 import os
+from collections import defaultdict
 from collections.abc import Callable, Iterator
 from typing import Any, TypeVar
 
@@ -82,6 +83,13 @@ class Storages(Store):
             for link, target in store_of(storage)._links():
                 yield from ((_files.key_of(prefix, link), key) for key in _keys_of_target(prefix, target))
 
+    def _folded_among(self, keys: list[str]) -> list[str]:
+        found = []
+        for storage, keys_by_name in by_storage(keys):
+            names = self._cached(storage, store_of)._folded_among(list(keys_by_name))
+            found += [keys_by_name[name] for name in names]
+        return found
+
     def _may_be_one_file(self, key: str, other: str) -> bool:
         store, name = self._find(key)
         return store._may_be_one_file(name, self._name_of(other))
@@ -153,6 +161,20 @@ def locate(key: str) -> tuple[Any, str]:
     if _files.key_of(f"{label}:", name) != key:  # The decoded name would be that of another file.
         raise _files.BadKey("a % in a file's name must be written %25: queue it with leasehold.django.enqueue")
     return storage, name
+
+
+def by_storage(keys: list[str]) -> Iterator[tuple[Any, dict[str, str]]]:
+    """Yields each storage with its keys, by the names of their files."""
+    by_label: dict[str, dict[str, str]] = defaultdict(dict)
+    for key in keys:
+        label, name = _files.split(key)
+        by_label[label][name] = key
+    for label, keys_by_name in by_label.items():
+        try:
+            storage = _files.storage_of(label)
+        except _files.BadKey:  # The deletion reports this later, and fails only these keys.
+            continue
+        yield storage, keys_by_name
 
 
 def _keys_of_target(prefix: str, target: str) -> list[str]:

@@ -2,6 +2,7 @@ package leasehold.internal.files;
 
 import java.io.IOException;
 import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -29,6 +30,7 @@ public final class Aliases {
     private final References references;
     /** Maps a key, or one of its folders, to the links that lead there. */
     private final Map<String, Set<String>> links = new HashMap<>();
+    private final Map<String, Set<String>> foldedLinks = new HashMap<>();
     /** Maps a key, or one of its folders, to the other ways in which rows spell it. */
     private final Map<String, Set<String>> spellings = new HashMap<>();
     private final Set<String> linkKeys = new HashSet<>();
@@ -40,6 +42,7 @@ public final class Aliases {
         if (store instanceof FolderStore folder) {
             folder.links((link, target) -> {
                 links.computeIfAbsent(target, any -> new HashSet<>()).add(link);
+                foldedLinks.computeIfAbsent(Folding.folded(target), any -> new HashSet<>()).add(Folding.folded(link));
                 linkKeys.add(link);
             });
         }
@@ -48,10 +51,12 @@ public final class Aliases {
     /** Returns the keys whose files are used under any name, each with its reason or null. */
     public Map<String, String> findUsed(Connection connection, List<String> keys) throws Exception {
         Map<String, String> used = Usage.findUsed(references.inUse(), connection, keys);
+        List<String> unnamed = keys.stream().filter(key -> used.get(key) == null).toList();
+        Set<String> foldedKeys = Folding.foldedAmong(store, unnamed);
         Map<String, List<String>> keysByName = new TreeMap<>();
-        for (String key : keys) {
-            if (used.get(key) == null) {
-                otherNames(key).forEach(name -> keysByName.computeIfAbsent(name, any -> new ArrayList<>()).add(key));
+        for (String key : unnamed) {
+            for (String name : otherNames(key, foldedKeys.contains(key))) {
+                keysByName.computeIfAbsent(name, any -> new ArrayList<>()).add(key);
             }
         }
         int pageSize = Math.max(keys.size(), Usage.KEYS_PER_QUESTION);
@@ -61,7 +66,36 @@ public final class Aliases {
                 keysByName.get(name).forEach(key -> used.putIfAbsent(key, reason));
             });
         }
+        foldedKeys.removeIf(key -> used.get(key) != null);
+        if (!foldedKeys.isEmpty()) {
+            used.putAll(findInAnySpelling(connection, foldedKeys));
+        }
         return used;
+    }
+
+    /** No index can be asked for every case of a name, so this compares the keys with all rows. */
+    private Map<String, String> findInAnySpelling(Connection connection, Set<String> keys) throws SQLException {
+        Map<String, List<String>> keysByAlias = new HashMap<>();
+        for (String key : keys) {
+            for (String alias : withLinks(Folding.folded(store.canonicalKey(key)), foldedLinks)) {
+                keysByAlias.computeIfAbsent(alias, any -> new ArrayList<>()).add(key);
+            }
+        }
+        var mentions = new Mentions(keysByAlias.keySet());
+        Map<String, String> found = new HashMap<>();
+        references.uses(connection, (type, value, column) -> {
+            if (type == Column.UseType.KEY || type == Column.UseType.POSSIBLE_KEY) {
+                String file = Spelling.isUntidy(value) ? store.canonicalKey(value) : value;
+                for (String key : keysByAlias.getOrDefault(Folding.folded(file), List.of())) {
+                    found.put(key, Say.NAMED_OTHERWISE.of(column.label(), value));
+                }
+            } else if (type == Column.UseType.TEXT) {
+                for (String alias : mentions.find(Folding.folded(String.join("\n", Encodings.readings(value))))) {
+                    keysByAlias.get(alias).forEach(key -> found.put(key, column.label()));
+                }
+            }
+        });
+        return found;
     }
 
     boolean isLink(String key) {
@@ -72,9 +106,10 @@ public final class Aliases {
         return links.containsKey(key);
     }
 
-    /** Whether a link leads to the file, or to one of its folders. */
-    boolean isLinked(String key) {
-        return !rewritten(Set.of(key), links).isEmpty();
+    /** Returns the keys whose files a row can open under a tidy name that is not the key. */
+    List<String> linkedOrFolded(List<String> keys) {
+        Set<String> folded = Folding.foldedAmong(store, keys);
+        return keys.stream().filter(key -> folded.contains(key) || !rewritten(Set.of(key), links).isEmpty()).toList();
     }
 
     /** Keeps only the prefixes in which the name and its key differ, so all names with ./ are one entry. */
@@ -92,8 +127,11 @@ public final class Aliases {
         spellings.computeIfAbsent(String.join("", keyParts), any -> new HashSet<>()).add(String.join("", nameParts));
     }
 
-    private Set<String> otherNames(String key) {
+    private Set<String> otherNames(String key, boolean isFolded) {
         Set<String> names = withLinks(store.canonicalKey(key), links);
+        if (isFolded) { // A pattern or the application's own check can only be asked for single names.
+            names.addAll(Folding.usualSpellings(key));
+        }
         names.addAll(rewritten(names, spellings));
         names.removeIf(name -> name.equals(key) || !OutboxTable.isKey(name));
         return names;

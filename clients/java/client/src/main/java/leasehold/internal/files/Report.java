@@ -24,7 +24,8 @@ import leasehold.internal.text.Say;
 public final class Report {
     private static final int USED_SAMPLE = 10_000;
     private static final int PROGRESS_EVERY = 50_000;
-    private static final int KEYS_PER_CHECK = 1000;
+    /** On a file system that folds names, each check reads all rows. */
+    private static final int KEYS_PER_CHECK = 20_000;
     private static final int MANY_MISMATCHES = 10;
 
     private final DeleterContext context;
@@ -185,7 +186,7 @@ public final class Report {
             return context.findUsed(keys);
         }
         Map<String, String> used = context.references.namedInCode().apply(keys);
-        List<String> aliased = keys.stream().filter(key -> !used.containsKey(key) && aliases.isLinked(key)).toList();
+        List<String> aliased = aliases.linkedOrFolded(keys.stream().filter(key -> !used.containsKey(key)).toList());
         used.putAll(context.findUsed(aliased));
         // A column gives no reason if only its lenient collation matches, and then the row opens another file.
         used.values().removeIf(Objects::isNull);
