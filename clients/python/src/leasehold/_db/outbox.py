@@ -229,6 +229,15 @@ class _Tables:
         condition = " AND fate = 'quarantined' AND reason IS NULL"
         return _has(connection, "lease_outbox.fate", "leasehold_fate", kind, key, condition)
 
+    def restored(self, connection: sql.Connection, kind: str, reason: str) -> list[str]:
+        """Returns the keys whose last fate is a restore with this reason."""
+        if not is_installed(connection) or not self.remembers(connection):
+            return []
+        with _dialect_of(connection) as dialect:
+            table = "leasehold_fate" if dialect == sql.MYSQL else "lease_outbox.fate"
+            query = f"SELECT name FROM {table} WHERE kind = %s AND fate = 'restored' AND reason = %s"
+            return [sql.text_of(key) for (key,) in sql.rows(connection, query, [kind, reason])]
+
     def add_successors(self, connection: sql.Connection, kind: str, pairs: set[tuple[str, str]]) -> None:
         successors.write(connection, kind, pairs)
 

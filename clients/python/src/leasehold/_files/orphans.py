@@ -19,8 +19,8 @@ from .mentions import Mentions
 from .spool import Spool, pages
 
 _FOLDERS_MAX = 1000
-Stage = Literal["new", "old", "leaving"]
-"""An unused file is newer or older than the delay, or is leaving because it is queued or quarantined."""
+Stage = Literal["new", "old", "restored", "leaving"]
+"""An unused file is newer or older than the delay, was restored by an operator, or is queued or quarantined."""
 
 
 class _Candidate(NamedTuple):
@@ -80,6 +80,8 @@ class Orphans:
                 yield Finding("mentioned", key, size, detail)
             elif stage == "leaving":
                 continue
+            elif stage == "restored":
+                yield Finding("orphan", key, size, say.RESTORED_BY_OPERATOR())
             elif name in originals:
                 yield Finding("derived", key, size, say.DERIVED_FROM(originals[name]))
             elif stage == "new":

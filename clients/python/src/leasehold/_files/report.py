@@ -14,16 +14,16 @@ from .._outbox import Outbox
 from .aliases import Aliases
 from .column_search import ColumnSearch
 from .columns import Columns, Use
-from .context import KEYS_IN_MEMORY, DeleterContext
+from .context import DeleterContext
 from .finding import Finding
 from .inventory import Facts, Inventory
-from .orphans import Orphans
+from .orphans import Orphans, Stage
+from .restore import NAMED_BY_OPERATOR
 from .spool import Spool, pages
 from .successors import find_need
 from .usage import KEYS_PER_QUESTION
 
 T = TypeVar("T")
-_USED_SAMPLE = 10_000
 _PROGRESS_EVERY = 50_000
 _KEYS_PER_CHECK = 20_000  # On a file system that folds names, each check reads all rows.
 _MANY_MISMATCHES = 10
@@ -47,18 +47,16 @@ class Report:
         self._unreadable_folders: list[Finding] = []
         self._successors: dict[str, list[str]] = {}
         self._unlisted_successors: set[str] = set()
-        self._used_names: set[str] = set()
-        self._unused_names: set[str] = set()
 
     def run(self, queue: str | None, confirm: Callable[[int], bool]) -> Iterator[Finding]:
         """`queue` is the prefix of the orphans to queue, or None."""
         with contextlib.ExitStack() as open_files:
             self._read(open_files)
+            self._search = ColumnSearch(self._context, open_files)
             for finding in itertools.chain(self._compare(), self._orphans.classify()):
                 self._totals.add(finding.type, finding.size or 0)
                 yield finding
             yield from self._remarks()
-            self._search = ColumnSearch(self._used_names, self._unused_names, self._context.begin)
             yield from self._search.run(self._columns, self._progress)
             yield from self._orphans.by_folder(queue or "", self._search.found)
             yield from self._total_lines()
@@ -76,6 +74,7 @@ class Report:
         with self._context.begin() as connection:
             for key in self._counted(outbox.current().keys(connection, self._kind), "queued keys"):
                 self._inventory.add_queued(self._key_of(key))
+            self._restored = set(outbox.current().restored(connection, self._kind, NAMED_BY_OPERATOR))
             for use in self._counted(self._columns._uses(connection), "rows"):
                 self._add_use(use)
 
@@ -163,8 +162,7 @@ class Report:
 
     def _report_used(self, key: str, facts: Facts, reason: str | None) -> Iterator[Finding]:
         name = self._store._name_of(key)
-        if len(self._used_names) < _USED_SAMPLE:
-            self._used_names.add(name)
+        self._search.add_name(name, is_used=True)
         if facts.size is not None:
             self._totals.add("used", facts.size)
             self._orphans.add_used(name)
@@ -184,9 +182,8 @@ class Report:
             yield Finding("missing", key, None, use)
 
     def _report_unused(self, key: str, facts: Facts) -> Iterator[Finding]:
-        if len(self._unused_names) < KEYS_IN_MEMORY:
-            self._unused_names.add(self._store._name_of(key))
-        if facts.is_queued:
+        self._search.add_name(self._store._name_of(key), is_used=False)
+        if facts.is_queued or key in self._restored:
             self._protect_derived(key)
         if facts.copy_size is not None:
             yield self._report_copy(key, facts, advice=None)
@@ -196,7 +193,12 @@ class Report:
             if facts.size is not None:
                 self._orphans.add_unused(key, facts.size, "leaving")
         elif facts.size is not None:
-            self._orphans.add_unused(key, facts.size, "old" if facts.is_old else "new")
+            self._orphans.add_unused(key, facts.size, self._stage_of(key, facts))
+
+    def _stage_of(self, key: str, facts: Facts) -> Stage:
+        if key in self._restored:
+            return "restored"
+        return "old" if facts.is_old else "new"
 
     def _report_copy(self, key: str, facts: Facts, advice: str | None) -> Finding:
         if facts.is_queued:
@@ -251,9 +253,8 @@ class Report:
     def _refuse_in_doubt(self) -> None:
         for column, obstacle in self._unchecked.items():
             raise LeaseError(say.ORPHANS_IN_DOUBT(column, obstacle))
-        for column, is_read in self._search.naming_unused.items():
-            if not is_read or len(self._unused_names) == KEYS_IN_MEMORY:
-                raise LeaseError(say.ORPHANS_NAMED(column))
+        for column in self._search.partly_read:
+            raise LeaseError(say.ORPHANS_NAMED(column))
         used = self._totals.counts["used"]
         missing = self._totals.counts["missing"]
         if used == 0 or missing > used:

@@ -88,6 +88,11 @@ class Outboxes:
     def was_moved(self, connection: sql.Connection, kind: str, key: str) -> bool:
         return self.fates.get((kind, key)) == ("quarantined", None)
 
+    def restored(self, connection: sql.Connection, kind: str, reason: str) -> list[str]:
+        with self._coordinator.lock:
+            restored = [key for key, fate in self.fates.items() if fate == ("restored", reason)]
+        return [name for its_kind, name in restored if its_kind == kind]
+
     def add_successors(self, connection: sql.Connection, kind: str, pairs: set[tuple[str, str]]) -> None:
         """A rollback leaves these records. That does no harm, because a successor counts only while a row has it."""
         with self._coordinator.lock:

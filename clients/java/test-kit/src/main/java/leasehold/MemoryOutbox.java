@@ -37,6 +37,7 @@ final class MemoryOutbox extends OutboxTable {
     }
 
     final Map<String, String> fates = new HashMap<>();
+    private final Map<String, String> reasons = new HashMap<>();
     private final Map<String, Set<String>> successors = new HashMap<>();
     private final InProcess backend;
     private final List<List<Row>> uncommitted = new ArrayList<>();
@@ -98,8 +99,18 @@ final class MemoryOutbox extends OutboxTable {
     public void remember(Connection connection, String kind, List<String> keys, String fate, String reason) {
         synchronized (backend) {
             keys.forEach(key -> fates.put(kind + "/" + key, fate));
+            keys.forEach(key -> reasons.put(kind + "/" + key, reason));
             change(keys.stream().filter(key -> fate.equals("restored") && !sent.contains(kind + "/" + key))
                     .map(key -> new Row(kind, key, null, Long.MAX_VALUE, Thread.currentThread())).toList());
+        }
+    }
+
+    @Override
+    public List<String> restored(Connection connection, String kind, String reason) {
+        synchronized (backend) {
+            return fates.keySet().stream().filter(label -> label.startsWith(kind + "/"))
+                    .filter(label -> fates.get(label).equals("restored") && reason.equals(reasons.get(label)))
+                    .map(label -> label.substring(kind.length() + 1)).toList();
         }
     }
 
@@ -205,6 +216,7 @@ final class MemoryOutbox extends OutboxTable {
         sent.clear();
         begun.clear();
         fates.clear();
+        reasons.clear();
         successors.clear();
     }
 

@@ -6,6 +6,7 @@ from typing import Any
 
 from leasehold import Deleter
 from leasehold import _say as say
+from leasehold._files.short_report import shorten
 from leasehold.django import _files
 from leasehold.django.management import FileCommand
 
@@ -19,6 +20,7 @@ class Command(FileCommand):
     def add_arguments(self, parser: ArgumentParser) -> None:
         super().add_arguments(parser)
         parser.add_argument("--queue", metavar="PREFIX", help="queue the old orphans whose names begin so; '' for all")
+        parser.add_argument("--all", action="store_true", help="list every derived file, such as a thumbnail")
         parser.add_argument("--noinput", "--no-input", action="store_true", help="do not ask first on a terminal")
 
     def run(self, kind: str, handler: Deleter, options: dict[str, Any]) -> None:
@@ -36,7 +38,10 @@ class Command(FileCommand):
 
         is_redirected = self.stderr.isatty() and not self.stdout.isatty()
         delay = max(_files.delays.values())
-        for finding in handler.report(kind, queue=options["queue"], delay=delay, progress=progress, confirm=confirm):
+        findings = handler.report(kind, queue=options["queue"], delay=delay, progress=progress, confirm=confirm)
+        if not options["all"]:
+            findings = shorten(findings, "--all")
+        for finding in findings:
             self.stdout.write(str(finding))
             if finding.type == "folder" and options["queue"] is not None and is_redirected:
                 self.stderr.write(str(finding), style_func=str)  # The operator needs these lines for the question.

@@ -16,6 +16,7 @@ import leasehold.Deleter;
 import leasehold.Finding;
 import leasehold.LeaseException;
 import leasehold.Leasehold;
+import leasehold.internal.files.ShortReport;
 import leasehold.internal.text.Say;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
@@ -80,6 +81,9 @@ record FileCommand(Environment properties) {
                 System.err.println(finding); // The operator needs these lines for the question.
             }
         };
+        if (!properties.getProperty(PREFIX + "all", Boolean.class, false)) {
+            print = new ShortReport(print, "--" + PREFIX + "all=true");
+        }
         Consumer<String> progress = isWatched ? System.err::println : text -> { };
         LongPredicate confirm = count -> !asks || ask(count);
         deleter.report(client, kind(), queue, delay, print, progress, confirm);

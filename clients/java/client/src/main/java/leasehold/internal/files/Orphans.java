@@ -22,8 +22,8 @@ import leasehold.internal.text.Say;
 final class Orphans implements Closeable {
     private static final int FOLDERS_MAX = 1000;
 
-    /** An unused file is newer or older than the delay, or is leaving because it is queued or quarantined. */
-    enum Stage { NEW, OLD, LEAVING }
+    /** An unused file is newer or older than the delay, was restored by an operator, or is queued or quarantined. */
+    enum Stage { NEW, OLD, RESTORED, LEAVING }
 
     private record Unused(String key, long size, Stage stage) {
         static Unused of(String[] row) {
@@ -103,6 +103,8 @@ final class Orphans implements Closeable {
                 out.accept(file.line("mentioned", detail));
             } else if (isLeaving) {
                 continue;
+            } else if (file.stage == Stage.RESTORED) {
+                out.accept(file.line("orphan", Say.RESTORED_BY_OPERATOR.of()));
             } else if (originals.containsKey(file.key)) {
                 out.accept(file.line("derived", Say.DERIVED_FROM.of(originals.get(file.key))));
             } else if (file.stage == Stage.NEW) {

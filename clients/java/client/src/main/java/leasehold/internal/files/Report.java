@@ -22,7 +22,6 @@ import leasehold.internal.text.Say;
 
 /** Compares the store, the columns and the outbox. The rules are in tests/clients/rules/reports.txt. */
 public final class Report {
-    private static final int USED_SAMPLE = 10_000;
     private static final int PROGRESS_EVERY = 50_000;
     /** On a file system that folds names, each check reads all rows. */
     private static final int KEYS_PER_CHECK = 20_000;
@@ -41,8 +40,8 @@ public final class Report {
     /** The columns that cannot be read, each with its obstacle. */
     private final Map<String, String> unchecked = new TreeMap<>();
     private final List<Finding> unreadableFolders = new ArrayList<>();
-    private final Set<String> usedNames = new HashSet<>();
-    private final Set<String> unusedNames = new HashSet<>();
+    /** The files that an operator has brought back by name. */
+    private final Set<String> restored = new HashSet<>();
     private final Map<String, List<String>> successors = new HashMap<>();
     private final Set<String> unlistedSuccessors = new HashSet<>();
     private Aliases aliases;
@@ -61,16 +60,17 @@ public final class Report {
     /** {@code queue} is the prefix of the orphans to queue, or null. */
     public void run(String queue, LongPredicate confirm) throws Exception {
         try (var openInventory = new Inventory(context.database.query(context.references::hasTexts));
-                var openOrphans = new Orphans(context, this::emit)) {
+                var openOrphans = new Orphans(context, this::emit);
+                var openSearch = new ColumnSearch(context)) {
             inventory = openInventory;
             orphans = openOrphans;
+            search = openSearch;
             readSuccessors();
             readStore();
             readDatabase();
             compare();
             orphans.classify(aliases);
             emitRemarks();
-            search = new ColumnSearch(context, usedNames, unusedNames);
             search.run(out, progress);
             orphans.byFolder(Objects.toString(queue, ""), search.found);
             emitTotals();
@@ -122,6 +122,7 @@ public final class Report {
                 inventory.addQueued(keyOf(key));
                 countRead("queued keys");
             });
+            restored.addAll(context.table.restored(connection, context.kind, Restore.NAMED_BY_OPERATOR));
             context.references.uses(connection, this::addUse);
         });
         progress.accept("read all " + readCounts.getOrDefault("rows", 0L) + " rows");
@@ -194,9 +195,7 @@ public final class Report {
     }
 
     private void reportUsed(Facts facts, String reason) {
-        if (usedNames.size() < USED_SAMPLE) {
-            usedNames.add(facts.key);
-        }
+        search.addName(facts.key, true);
         if (facts.size != null) {
             totals.add("used", facts.size);
             orphans.addUsed(facts.key);
@@ -221,10 +220,8 @@ public final class Report {
     }
 
     private void reportUnused(Facts facts) throws Exception {
-        if (unusedNames.size() < DeleterContext.KEYS_IN_MEMORY) {
-            unusedNames.add(facts.key);
-        }
-        if (facts.isQueued) {
+        search.addName(facts.key, false);
+        if (facts.isQueued || restored.contains(facts.key)) {
             protectDerived(facts.key);
         }
         if (facts.copySize != null) {
@@ -235,6 +232,8 @@ public final class Report {
             if (facts.size != null) {
                 orphans.addUnused(facts.key, facts.size, Stage.LEAVING);
             }
+        } else if (restored.contains(facts.key)) {
+            orphans.addUnused(facts.key, facts.size, Stage.RESTORED);
         } else {
             orphans.addUnused(facts.key, facts.size, facts.isOld ? Stage.OLD : Stage.NEW);
         }
@@ -309,11 +308,9 @@ public final class Report {
         unchecked.forEach((column, obstacle) -> {
             throw new LeaseException(Say.ORPHANS_IN_DOUBT.of(column, obstacle));
         });
-        search.namingUnused.forEach((column, isRead) -> {
-            if (!isRead || unusedNames.size() == DeleterContext.KEYS_IN_MEMORY) {
-                throw new LeaseException(Say.ORPHANS_NAMED.of(column));
-            }
-        });
+        if (!search.partlyRead.isEmpty()) {
+            throw new LeaseException(Say.ORPHANS_NAMED.of(search.partlyRead.get(0)));
+        }
         long used = totals.count("used");
         long missing = totals.count("missing");
         if (used == 0 || missing > used) {

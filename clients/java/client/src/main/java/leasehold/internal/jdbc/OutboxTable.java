@@ -198,6 +198,17 @@ public class OutboxTable {
         }, kind);
     }
 
+    /** Returns the keys whose last fate is a restore with this reason. */
+    public List<String> restored(Connection connection, String kind, String reason) throws SQLException {
+        if (!isInstalled(connection) || !remembers(connection)) {
+            return List.of();
+        }
+        boolean isMysql = Dialect.of(connection) == Dialect.MYSQL;
+        String source = isMysql ? "CONVERT(name USING utf8mb4) FROM leasehold_fate" : "name FROM lease_outbox.fate";
+        String sql = "SELECT " + source + " WHERE kind = ? AND fate = 'restored' AND reason = ?";
+        return firsts(connection, sql, kind, reason);
+    }
+
     public boolean hasFate(Connection connection, String kind, String key) throws SQLException {
         boolean isMysql = Dialect.of(connection) == Dialect.MYSQL;
         return !firsts(connection, "SELECT 1 FROM " + (isMysql ? "leasehold_fate" : "lease_outbox.fate")

@@ -184,9 +184,11 @@ public interface Say {
     Message VERSIONS_UNCHECKED = new Message(null, "{0}; any old versions remain, because the store does not list them: {1}");
     Message NAMED_OTHERWISE = new Message(null, "{0}, as {1}");
     Message DERIVED_FROM = new Message(null, "its name seems to be derived from {0}, which is in use or may come back; if it is not needed, erase it");
-    Message COLUMN_FOUND = new Message(null, "{0} {1} of the names, such as {2} (declare the column if its rows need the files; ignore it if it is a log or an index of thumbnails, which would keep replaced files for good)");
+    Message COLUMN_FOUND = new Message(null, "{0} {1} of the names, such as {2} (declare the column if its rows need the files; ignore it if it is a log or an index of thumbnails, which would keep replaced files for good, and list the thumbnails' folder as files to keep)");
     Message NOTHING_TO_REMOVE = new Message(null, "nothing would be removed, because the store does not have it");
     Message SUCCESSOR_UNRECORDED = new Message(null, "a row's old file is deleted even if its new name opens nothing, until 'leasectl apply' lets this login write leasehold_fate: {0}");
+    Message DERIVED_OMITTED = new Message(null, "further derived files are only counted, and none is queued; {0} lists them");
+    Message RESTORED_BY_OPERATOR = new Message(null, "an operator has restored it, so it is not queued; if it is no longer needed, erase it");
     Message KEY_TAKEN = new Message(null, "the store has another file with this key");
     Message RESTORE_BUSY = new Message(null, "a worker is moving or purging it: try again");
     Message PIN_NOT_FOUND = new Message(null, "{0} has not finished: a new connection does not find its pin, so the database may have failed over");
