@@ -6,8 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from file_service import ACCOUNTS, Service, django, site_of, spring
-from test_file_services import GONE
+from file_service import ACCOUNTS, GONE, Service, django, site_of, spring
 
 
 @pytest.mark.parametrize("server", ["postgresql", "mariadb", "mysql"])

@@ -7,12 +7,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from file_service import QUOTA, Archive, Service, django, site_of, spring
+from file_service import GONE, QUOTA, Archive, Service, django, site_of, spring
 from folders import without_token
 from processes import run
 from waiting import eventually
-
-GONE = "DoesNotExist|EmptyResult"
 
 
 @pytest.fixture(params=["postgresql", "any_mysql"])

@@ -3,10 +3,10 @@
 
 import pytest
 
+from file_junit import junit
 from file_service import lock_waits
 from outboxes import app_on
 from shops import mysql_shop, postgresql_shop
-from test_java_outbox import junit
 
 
 @pytest.mark.parametrize(

@@ -1,19 +1,11 @@
 # ctest: LABEL clients,slow TIMEOUT 900 TAKES 60
 """Runs java/OutboxTest on each server and in the kit."""
 
-from pathlib import Path
-
 import pytest
 
+from file_junit import junit
 from outboxes import App
 from shops import shop_on
-from spring_builds import kit, libraries, run_junit, starter
-
-
-def junit(boot, name, environment, source="OutboxTest", methods=()):
-    sources = [Path(__file__).parent / f"java/{one}.java" for one in (source, "Misplaced")]
-    tests = [f"{source}${name}#{method}" for method in methods] or [f"{source}${name}"]
-    return run_junit(sources, starter() + kit() + libraries(boot), tests, environment)
 
 
 @pytest.mark.parametrize(("server", "boot"), [("postgresql", 4), ("any_mysql", 3)])

@@ -3,10 +3,10 @@
 
 import pytest
 
+from file_junit import junit
 from folders import among_tenants
 from outboxes import SERVERS, app_on
 from shops import mysql_shop, postgresql_shop
-from test_java_outbox import junit
 
 
 @pytest.mark.parametrize("server", SERVERS)

@@ -26,6 +26,7 @@ from spring_builds import OPTIONAL, compile_java, join, libraries, starter
 from throttle import Throttle
 from waiting import eventually
 
+GONE = "DoesNotExist|EmptyResult"
 HOSTS = Path(__file__).resolve().parents[1] / "files/hosts"
 IMPORTS = """jakarta.persistence java.time java.util leasehold leasehold.spring org.springframework.dao
 org.springframework.jdbc.core.simple org.springframework.stereotype org.springframework.transaction.annotation
