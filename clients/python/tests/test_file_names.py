@@ -1,54 +1,24 @@
 """The Deleter compares files and not strings, and keeps a file in doubt. The store is a real folder."""
 
 import contextlib
-import functools
-import itertools
 import os
-import sqlite3
+import unicodedata
 
 import pytest
 
 import leasehold
 import leasehold.testing
+from file_site import DAY, FileSite, words
 from leasehold._files.alias_cache import AliasCache
 from leasehold._files.aliases import Aliases
 from leasehold._files.derived import DerivedFiles
 from rule_tables import rows
 
 
-class Site:
-    def __init__(self, folder, kit):
-        self.root, self.kit = folder / "store", kit
-        self.store, self.connect = leasehold.FolderStore(self.root), functools.partial(sqlite3.connect, folder / "db")
-        self.deleter = leasehold.Deleter(
-            leasehold.Columns("document.file"), self.store, database=self.connect, quarantine=86400
-        )
-        with self.connect() as connection:
-            connection.execute("CREATE TABLE document (file text)")
-        self.store.put_probe("docs/a")
-        (folder / "volume").mkdir()
-        for link, target in rows("paths", 2):
-            (self.root / link).symlink_to(target.replace("ROOT", str(self.root)))
-
-    def use(self, name):
-        with self.connect() as connection:
-            connection.execute("INSERT INTO document VALUES (?)", [name])
-
-    def enqueue(self, key, payload=None):
-        with self.connect() as connection:
-            leasehold.Outbox("files").enqueue(connection, key, payload)
-
-    def work(self):
-        self.kit.work("files", self.deleter)
-
-    def report(self):
-        return {line.subject: f"{line.type}: {line.detail}" for line in self.deleter.report("files")}
-
-
 @pytest.fixture
 def site(tmp_path):
     with leasehold.testing.Kit() as kit:
-        yield Site(tmp_path, kit)
+        yield FileSite(tmp_path, kit).with_links()
 
 
 @pytest.mark.parametrize(("name", "key", "keeps"), rows("paths", 3))
@@ -60,20 +30,66 @@ def test_path(site, name, key, keeps):
     assert site.store.exists("docs/a") == (keeps == "yes")
 
 
-@pytest.mark.parametrize(("names", "present", "stored", "finding"), rows("successors", 4))
-def test_successor(site, names, present, stored, finding):
-    site.store.put_probe("old"), site.use(present)
-    if stored.startswith("="):
-        os.link(site.root / "old", site.root / stored[1:])
-    elif stored != "-":
-        site.store.put_probe(stored)
-    for key, successor in itertools.pairwise(["old", *names.split()]):
-        site.enqueue(key, {"leasehold.successor": successor})
-    if stored == "-":
-        assert site.report()["old"].endswith("quarantined" if finding == "-" else f"[{finding}]")
+@pytest.mark.parametrize(("changes", "names", "stored", "result"), rows("successors", 4))
+def test_successor(site, changes, names, stored, result):
+    site.put("old")
+    site.put_beside("old", stored)
+    site.use(*words(names))
+    for change in changes.split():
+        site.rename(*change.split(">"))
+    site.enqueue("old")
+    if not stored.startswith("="):
+        assert site.report()["old"].endswith("[successor_missing]") == (result == "doubt")
     site.work()
-    assert site.store.exists("old") == (finding != "-")
-    assert site.report()["old"].startswith("quarantined" if finding == "-" else "queued")
+    assert site.store.exists("old") == (result != "-")
+    line = site.report().get("old", "none").partition(":")[0]
+    assert line == {"doubt": "queued", "kept": "none", "-": "quarantined"}[result]
+
+
+def test_successor__keeps_the_file_for_a_check_that_cannot_be_surveyed(site):
+    site.deleter = site.new_deleter(lambda _, keys: {"./docs/a"}.intersection(keys))
+    site.rename("docs/a", "./docs/a")
+    site.enqueue("docs/a")
+    site.work()
+    assert site.kit._outboxes.fates["files", "docs/a"] == ("kept", "your check, as ./docs/a")
+
+
+def test_name_without_a_file__is_in_no_doubt_and_promises_no_move(site):
+    site.use("new")
+    site.rename("old", "new")
+    site.enqueue("old")
+    assert "nothing would be removed" in site.report()["old"]
+    site.work()
+    assert site.kit._outboxes.fates["files", "old"] == ("quarantined", "the store did not have it")
+
+
+def spelled(cell):
+    return unicodedata.normalize("NFD", cell.replace("NFD:", "")) if "NFD:" in cell else cell
+
+
+@pytest.mark.parametrize("row", rows("folding", 4), ids=" ".join)
+def test_folding(site, row):
+    file, second, name, keeps = map(spelled, row)
+    site.put(file)
+    site.put_beside(file, second)
+    site.use(name)
+    assert (file not in site.report()) == (keeps == "yes")
+    site.enqueue(file)
+    site.work()
+    assert site.store.exists(file) == (keeps == "yes")
+
+
+def test_folding__is_noticed_where_each_spelling_has_its_own_inode(site, monkeypatch):
+    site.put("DOCS/a")
+    assert site.store._folded_among(["docs/a"]) == []
+    monkeypatch.setattr(os, "listdir", lambda _: ["docs"])
+    assert site.store._folded_among(["docs/a", "other/a"]) == ["docs/a"]
+
+
+def test_folding__keeps_a_placeholder_in_another_case(site):
+    site.put("LOGO")
+    site.put_beside("LOGO", "=logo")
+    assert "LOGO" not in site.report()
 
 
 @pytest.mark.parametrize(("used", "name", "answer"), rows("derived", 3))
@@ -118,8 +134,39 @@ def test_erasure__names_a_target_outside_the_store(site):
     assert finding.type == "failed" and str(outside) in finding.detail and outside.exists()
 
 
-def test_survey__serves_many_bundles_but_not_a_move_and_its_purge(site, monkeypatch):
-    monkeypatch.setattr("leasehold._files.alias_cache.time", type("Clock", (), {"monotonic": itertools.count().__next__}))
-    take = functools.partial(Aliases, site.store)
-    month, instant = AliasCache(30 * 86400), AliasCache(0)
-    assert month.recent(take) is month.recent(take) and instant.recent(take) is not instant.recent(take)
+class Clock:
+    now = 0
+
+    def monotonic(self):
+        return self.now
+
+    def sleep(self, seconds):
+        self.now += seconds
+
+
+@pytest.mark.parametrize(
+    ("quarantine", "takes", "asked_at", "not_before", "second_survey_at"),
+    [
+        (30 * DAY, 3, 900, 0, None),
+        (30 * DAY, 3, 903, 0, 903),
+        (30 * DAY, 60, DAY + 60, 0, DAY + 60),
+        (60, 3, 63, 0, 63),  # A move and its purge share no survey.
+        (None, 1, 50, 0, None),
+        (None, 1, 50, 1, 50),
+        (None, 1, 2, 1, 10),
+        (None, 3, 4, 1, 13),
+    ],
+)
+def test_survey(site, monkeypatch, quarantine, takes, asked_at, not_before, second_survey_at):
+    clock, cache, surveys = Clock(), AliasCache(quarantine), []
+    monkeypatch.setattr("leasehold._files.alias_cache.time", clock)
+
+    def survey():
+        surveys.append(clock.now)
+        clock.sleep(takes)
+        return Aliases(site.store)
+
+    cache.recent(survey)
+    clock.now = asked_at
+    cache.recent(survey, not_before)
+    assert surveys[1:] == ([second_survey_at] if second_survey_at else [])

@@ -43,9 +43,13 @@ class Site:
         """The worker runs only meanwhile, so that a seed decides the order."""
         self.app.make_due(f"{WAITS} AND {'NOT ' if is_month else ''}{IS_NO_PURGE}")
         self.call("work")
-        is_open = f"NOT {WAITS} OR due_at < CURRENT_TIMESTAMP + INTERVAL '2' DAY"
-        eventually(lambda: not self.app.keys(is_open), 120, "no item is due", every=0.1)
+        self.wait_until_idle()
         self.call("rest")
+
+    def wait_until_idle(self):
+        now = "UTC_TIMESTAMP(6)" if self.app.is_mysql else "now()"
+        is_open = f"NOT {WAITS} OR due_at < {now} + INTERVAL '1' HOUR"
+        eventually(lambda: not self.app.keys(is_open), 120, "no item is due", every=0.1)
 
     def name_of(self, key):
         return unquote(key.removeprefix("default:")) if key.startswith("default:") else key
@@ -121,3 +125,83 @@ def test_erasure__leaves_no_version_in_the_pages_bucket(site):
     site.call("set", 1, "leak"), site.call("drop", 1), site.let_pass(is_month=False)
     assert site.call("erase", "leak") == "erased"
     assert [key for key in site.call("versions") if "leak" in key] == ["leak.2"]
+
+
+ON_FOLDERS = pytest.mark.parametrize(
+    ("client", "store", "server"),
+    [(client, "folder", server) for client in (django, spring) for server in ("postgresql", "any_mysql")],
+)
+
+
+@ON_FOLDERS
+def test_renamed_row__keeps_a_shared_file_until_the_advice_is_followed(site, small_place):
+    def problems():
+        rows = small_place.ctl_json("stuck", app_database=site.app.url, ok=(0, 1))
+        return [row for row in rows if row["problem"] == "successor_missing"]
+
+    def fates():
+        rows = small_place.ctl_json("outbox", "fate", "files", app_database=site.app.url)
+        return {site.name_of(row["key"]): f"{row['fate']}: {row.get('since_then')}" for row in rows}
+
+    for row, name in enumerate(["계약서", "draft"]):
+        site.call("put", name, name)
+        site.call("set", row, name)
+        site.call("set", row, f"new {name}")
+        site.call("set", 9, name)
+        site.call("drop", 9)
+    site.let_pass(is_month=False)
+    assert sorted(site.stored()) == ["draft", "계약서"]
+    (problem,) = problems()
+    assert "(2)" in problem["detail"] and "new draft" in problem["detail"]
+    assert fates() == dict.fromkeys(["draft", "계약서"], "kept: a repair shows only after the next check")
+
+    (site.root / "계약서").rename(site.root / "new 계약서")
+    site.call("set", 1, "draft")
+    site.app.query(problem["choices"][1]["command"])
+    site.call("work")
+    site.wait_until_idle()
+    assert problems() == []
+    assert fates() == {"draft": "kept: it is used again, or no longer queued", "계약서": "quarantined: None"}
+    site.call("drop", 1)
+    assert fates()["draft"] == "kept: it was queued again"
+
+
+def start_worker_with_a_lasting_survey(site, row):
+    """Drops the row, and delays the survey for its file by half a second. The worker then reuses it for 25 s."""
+    app = site.app
+    site.call("drop", row)
+    site.call("work")
+    session = app.session()
+    session.query("LOCK TABLES document WRITE" if app.is_mysql else "LOCK TABLE document")
+    app.make_due(f"{WAITS} AND {IS_NO_PURGE}")
+    waiting = "information_schema.processlist WHERE INSTR(state, 'metadata lock')"
+    if not app.is_mysql:
+        waiting = "pg_locks WHERE NOT granted AND relation = 'document'::regclass"
+    eventually(lambda: app.query(f"SELECT 1 FROM {waiting}"), 60, "the survey waits")
+    session.query("SELECT SLEEP(0.5)" if app.is_mysql else "SELECT pg_sleep(0.5)")
+    session.query("UNLOCK TABLES" if app.is_mysql else "COMMIT")
+    site.wait_until_idle()
+
+
+@ON_FOLDERS
+def test_name_that_is_newer_than_the_survey__keeps_its_file(site):
+    for row, name in enumerate("abcd"):
+        site.call("put", name, name)
+        site.call("set", row, name)
+    start_worker_with_a_lasting_survey(site, 0)
+    assert site.call("read", "a") is None
+    site.call("set", 10, "./a")
+    site.wait_until_idle()
+    assert site.call("read", "a") == "a"
+
+    site.call("rest")
+    site.call("no quarantine")
+    start_worker_with_a_lasting_survey(site, 1)
+    (site.root / "link").symlink_to("d")
+    site.call("insert", 12, "././c")
+    site.call("insert", 13, "link")
+    site.call("drop", 2)
+    site.call("drop", 3)
+    site.app.make_due(WAITS)
+    site.wait_until_idle()
+    assert sorted(site.stored()) == ["a", "c", "d", "link"]

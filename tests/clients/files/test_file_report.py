@@ -203,12 +203,11 @@ def test_report__reads_each_column_once(site, monkeypatch):
     assert of_type(found, "orphan").keys() == set(names) - set(names[:2000:2]) and len(queries) == 2
 
 
-@pytest.mark.parametrize("limit", ["column_search.ROWS_MAX", "report.KEYS_IN_MEMORY"])
-def test_report__queues_nothing_if_a_column_may_name_more_orphans(site, monkeypatch, limit):
+def test_report__queues_nothing_if_a_column_may_name_more_orphans(site, monkeypatch):
     site.put("used.png", "a.png", "b.png", "c.png"), site.use("used.png")
     site.app.query("CREATE TABLE history (file text)")
     site.app.query("INSERT INTO history VALUES ('a.png'), ('b.png'), ('c.png')")
-    monkeypatch.setattr(f"leasehold._files.{limit}", 2)
+    monkeypatch.setattr("leasehold._files.column_search.ROWS_MAX", 2)
     with pytest.raises(leasehold.LeaseError, match="history.file names orphans"):
         report(site, site.deleter(), queue="")
     assert site.app.keys() == []
@@ -345,3 +344,15 @@ def test_report__asks_a_function_and_bounds_its_search(site, monkeypatch):
     found = report(site, deleter)
     assert of_type(found, "orphan").keys() == {"orphan.png"} and ("column", "document.file") not in found
     assert found["unsearched", "document.file"] == "only its first 2 rows were read"
+
+
+def test_advice_for_an_index_of_thumbnails__frees_replaced_pictures_and_keeps_thumbnails(site):
+    site.put("new.png", "old.png", "cache/9f86.jpg")
+    site.use("new.png")
+    site.app.query("CREATE TABLE thumbnail (entry text)")
+    site.app.query("INSERT INTO thumbnail VALUES ('old.png new.png cache/9f86.jpg')")
+    advice = report(site, site.deleter())["column", "thumbnail.entry"]
+    assert re.search("ignore it .* index of thumbnails.* folder as files to keep", advice)
+    columns = leasehold.Columns("document.file", ignore="*.thumbnail.entry", keep="cache/*")
+    found = report(site, leasehold.Deleter(columns, site.store, database=site.connect), queue="")
+    assert not of_type(found, "column") and site.app.keys() == ["old.png"]

@@ -87,6 +87,18 @@ def test_doctor__knows_whether_the_last_worker_has_a_quarantine(place, site):
         eventually(lambda: not reports(), 60)
 
 
+def test_no_quarantine__needs_a_survey_that_is_newer_than_the_key(place, site, monkeypatch):
+    monkeypatch.setattr(leasehold._files.alias_cache, "_LIFETIME_FACTOR_MIN", 1e9)
+    site.put("a", "b")
+    site.call("enqueue", "a")
+    with working(place, site, site.deleter(quarantine=None)):
+        site.wait_for()
+        site.use("./b")
+        site.call("enqueue", "b")
+        site.wait_for()
+    assert site.files() == ["b"]
+
+
 def test_restore__brings_back_what_is_named_or_in_use(place, site):
     keys = ["in a column", "in the code", "named", "unused"]
     site.put(*keys), site.call("enqueue_all", keys)
@@ -103,6 +115,8 @@ def test_restore__brings_back_what_is_named_or_in_use(place, site):
         ]
         site.wait_for("unused")
     assert site.files() == [".quarantine/unused", *keys[:3]] and fates(site, "named")["named"][0] == "restored"
+    list(site.deleter().report(site.kind, queue=""))
+    assert site.app.keys() == ["in the code", "unused"]
 
 
 def test_a_restored_database__gets_its_files_back_and_its_purges(place, site):

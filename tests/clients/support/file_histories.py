@@ -34,9 +34,8 @@ class Experiment:
         self.names = [self.file, self.twin]
         """Those that open a file, or would if it came back from the quarantine."""
         self.rows = {}
-        self.only_copy = None
-        """The name that the only row had before it was renamed."""
-        self.is_shared = False
+        self.only_copies = {}
+        """For each row that was renamed without its file, the name that it had before."""
 
 
 class Search:
@@ -93,10 +92,9 @@ class Search:
             return
         name, new_name = self.chance.choice(experiment.names), f"docs/new{experiment.number}x{step}"
         row = self.chance.choice(sorted(rows)) if rows else None
-        if event not in ("rename", "roll back", "library"):
-            experiment.only_copy = None
+        if event in ("respell", "replace", "drop"):
+            experiment.only_copies.pop(row, None)
         if event in ("share", "use by SQL") or not row:
-            experiment.is_shared = True
             self._set(
                 experiment, 100 * experiment.number + 1 + step, name, "insert" if event == "use by SQL" else "set"
             )
@@ -107,8 +105,8 @@ class Search:
             self.contents[new_name] = new_name
             experiment.names.append(new_name)
         elif event == "rename":
-            if not experiment.is_shared and site.call("read", rows[row]):
-                experiment.only_copy = rows[row]
+            if site.call("read", rows[row]):
+                experiment.only_copies[row] = rows[row]
             self._set(experiment, row, new_name)
         elif event == "library":
             site.call("library", rows[row])
@@ -120,7 +118,7 @@ class Search:
 
     def _needed(self):
         for experiment in self.experiments:
-            names = {*experiment.rows.values(), experiment.only_copy}
+            names = {*experiment.rows.values(), *experiment.only_copies.values()}
             yield from ((experiment, name) for name in names if self.contents.get(name))
 
     def _pass(self, between):

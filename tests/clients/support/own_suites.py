@@ -21,5 +21,5 @@ def run_python():
 def run_java(*selection, environment=None):
     """Without Maven, whose start takes longer than the tests. Each name is a class, or CLASS#METHOD."""
     classes = [f"leasehold.{name}" for name in selection or sorted(one.stem for one in JAVA_TESTS.glob("*Test.java"))]
-    environment = {"JAVA_TOOL_OPTIONS": f"-Dleasehold.root={ROOT}"} | (environment or {})
+    environment = {"JAVA_TOOL_OPTIONS": f"-Dleasehold.root={ROOT}", "LC_ALL": "C.UTF-8"} | (environment or {})
     return run_junit(sorted(JAVA_TESTS.glob("*.java")), starter() + kit() + libraries(3), classes, environment)

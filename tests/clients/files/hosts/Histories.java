@@ -45,6 +45,7 @@ class Histories {
 
     private static ApplicationContext beans;
     private static Worker worker;
+    private static boolean hasQuarantine = true;
 
     @Bean
     FileKind files() {
@@ -88,7 +89,10 @@ class Histories {
 
     static Object call(String[] words) throws Exception {
         Leasehold client = beans.getBean(Leasehold.class);
-        Deleter deleter = new Deleter(new FileColumns().holding("document.file"), STORE).quarantine(MONTH);
+        Deleter deleter = new Deleter(new FileColumns().holding("document.file"), STORE);
+        if (hasQuarantine) {
+            deleter = deleter.quarantine(MONTH);
+        }
         List<Finding> lines = new ArrayList<>();
         switch (words[0]) {
             case "set", "drop", "roll back" -> change(words);
@@ -99,6 +103,7 @@ class Histories {
                     progress -> { });
             case "restore" -> lines.addAll(deleter.restore(client, FILES, List.of()));
             case "work" -> worker = client.worker(FILES).startBatches(deleter);
+            case "no quarantine" -> hasQuarantine = false;
             case "rest" -> worker.close();
             case "erase" -> {
                 return deleter.erase(client, FILES, words[1], "ann", "a leak").type();

@@ -72,6 +72,7 @@ CALLS = {
     "report": report,
     "restore": lambda: leasehold.django.deleter().restore("files"),
     "work": lambda: workers.append(client.worker("files", leasehold.django.deleter())),
+    "no quarantine": lambda: setattr(settings, "LEASEHOLD_FILES_QUARANTINE", None),
     "rest": lambda: workers.pop().close(),
 }
 if not os.environ["STORE"]:

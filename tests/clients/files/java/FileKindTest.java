@@ -341,7 +341,7 @@ abstract class FileKindTest {
             assertEquals(Set.of("orphan orphan\\u00091", "orphan orphan.png", "orphan in text.png", "orphan named",
                     "orphan a/Lost.png", "missing lost.png", "quarantined stray", "column post.body",
                     "skipped orphan\\u00091", "skipped in text.png", "skipped a/Lost.png"), report(deleter));
-            assertEquals(Set.of("orphan\t1", "a/Lost.png", "in text.png", "used", "wanted", ".quarantine/named",
+            assertEquals(Set.of("orphan\t1", "a/Lost.png", "in text.png", "used", "wanted", "named",
                     ".quarantine/orphan.png", ".quarantine/stray"), stored());
             Set<String> declared = report(new Deleter(columns.containing("post.body"), Store.of(FOLDER)));
             assertEquals(List.of(), declared.stream().filter(line -> line.matches(".*(in text|body).*")).toList());

@@ -53,6 +53,7 @@ class Stage:
             self.kit._backend.outboxes = None
             for alias in self.databases:
                 query(f"DELETE FROM {TABLE}", alias)
+                query("DELETE FROM " + ("lease_outbox.fate" if "." in TABLE else "leasehold_fate"), alias)
 
     def work(self, alias="default", delete=None):
         """Lets all delays pass and runs the worker. With `delete`, the items stay in progress."""
@@ -284,7 +285,8 @@ class WithCommits(Stage, TransactionTestCase):
         self.assertLess(len(statements), 15)
         waiting = f"FROM {TABLE} WHERE due_at > CURRENT_TIMESTAMP + INTERVAL '6' DAY"
         self.assertEqual(query(f"SELECT count(*) {waiting}"), [1200])
-        self.assertIn('"default:new/계약서 7"', query(f"SELECT payload {waiting} AND name = 'default:계약서 7'")[0])
+        successors = leasehold._db.successors.read(connection, "files", ["default:계약서 7", "default:other"])
+        self.assertEqual(successors, {"default:계약서 7": ["default:new/계약서 7"]})
 
     @on_a_server
     def test_rows_that_exchange_files_do_not_deadlock(self):

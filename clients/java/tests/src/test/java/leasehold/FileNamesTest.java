@@ -4,87 +4,35 @@ import static leasehold.RuleTables.each;
 import static leasehold.RuleTables.words;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotSame;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.sql.Connection;
-import java.sql.SQLException;
+import java.text.Normalizer;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.UUID;
+import java.util.concurrent.Callable;
 import java.util.stream.Stream;
+import leasehold.internal.files.AliasCache;
+import leasehold.internal.files.Aliases;
 import leasehold.internal.files.DerivedFiles;
-import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.link.Link;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
-import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
 /** The Deleter compares files and not strings, and keeps a file in doubt. The store is a real folder. */
 class FileNamesTest {
     @TempDir Path folders;
 
-    private final class Site implements AutoCloseable {
-        final Path root = Files.createTempDirectory(folders, "site").resolve("store");
-        final Store store = Store.of(root);
-        final DriverManagerDataSource database = new DriverManagerDataSource("jdbc:h2:mem:" + UUID.randomUUID());
-        final Connection connection = database.getConnection();
-        final TestLeasehold kit = new TestLeasehold(Leasehold.builder().database(database));
-        final Deleter deleter =
-                new Deleter(new FileColumns().holding("document.file"), store).quarantine(Duration.ofDays(1));
-
-        Site() throws Exception {
-            Dialect.query(connection, "CREATE TABLE document (file varchar(999))");
-            connection.setAutoCommit(false);
-            store.putProbe("docs/a");
-            Files.createDirectory(root.resolveSibling("volume"));
-            for (List<String> link : RuleTables.rows("paths", 2)) {
-                Files.createSymbolicLink(root.resolve(link.get(0)), Path.of(link.get(1).replace("ROOT", "" + root)));
-            }
-        }
-
-        void use(String name) throws SQLException {
-            Dialect.query(connection, "INSERT INTO document VALUES (?)", name);
-            connection.commit();
-        }
-
-        void enqueue(String key, Object payload) throws SQLException {
-            kit.client().outbox("files").enqueue(connection, key, payload, Duration.ZERO);
-        }
-
-        void work(String key) {
-            assertEquals("finished", kit.handleBatch(kit.item("files", key, kit.payload("files", key)), deleter));
-        }
-
-        void drop(String... keys) throws SQLException {
-            for (String key : keys) {
-                enqueue(key, null);
-                work(key);
-            }
-        }
-
-        Map<String, String> report() throws Exception {
-            Map<String, String> lines = new HashMap<>();
-            deleter.report(kit.client(), "files", null, Duration.ZERO,
-                    line -> lines.put(line.subject(), line.type() + ": " + line.detail()), progress -> { });
-            return lines;
-        }
-
-        @Override
-        public void close() throws SQLException {
-            kit.close();
-            connection.close();
-        }
-    }
-
     @TestFactory
     Stream<DynamicTest> paths() {
         return each("paths", 3, row -> {
-            try (var site = new Site()) {
+            try (var site = new FileSite(folders).withLinks()) {
                 String name = row.get(0).replace("ROOT", site.root.toString());
                 boolean keeps = row.get(2).equals("yes");
                 site.use(name);
@@ -99,28 +47,93 @@ class FileNamesTest {
     @TestFactory
     Stream<DynamicTest> successors() {
         return each("successors", 4, row -> {
-            try (var site = new Site()) {
+            try (var site = new FileSite(folders).withLinks()) {
                 String stored = row.get(2);
-                boolean isKept = !row.get(3).equals("-");
-                site.store.putProbe("old");
-                site.use(row.get(1));
-                if (stored.startsWith("=")) {
-                    Files.createLink(site.root.resolve(stored.substring(1)), site.root.resolve("old"));
-                } else if (!stored.equals("-")) {
-                    site.store.putProbe(stored);
+                String result = row.get(3);
+                site.put("old");
+                site.putBeside("old", stored);
+                site.useAll(row.get(1));
+                words(row.get(0)).forEach(change -> site.rename(change.split(">")[0], change.split(">")[1]));
+                site.enqueue("old");
+                if (!stored.startsWith("=")) {
+                    assertEquals(result.equals("doubt"), site.report().get("old").endsWith("[successor_missing]"));
                 }
-                List<String> names = words("old " + row.get(0));
-                for (int at = 1; at < names.size(); at++) {
-                    site.enqueue(names.get(at - 1), Map.of("leasehold.successor", names.get(at)));
-                }
-                if (stored.equals("-")) {
-                    assertTrue(site.report().get("old").endsWith(isKept ? "[" + row.get(3) + "]" : "quarantined"));
-                }
-                site.work("old");
-                assertEquals(isKept, site.store.exists("old"));
-                assertTrue(site.report().get("old").startsWith(isKept ? "queued" : "quarantined"));
+                assertEquals("finished", site.work("old"));
+                assertEquals(!result.equals("-"), site.store.exists("old"));
+                String line = site.report().getOrDefault("old", "none").split(":")[0];
+                assertEquals(Map.of("doubt", "queued", "kept", "none", "-", "quarantined").get(result), line);
             }
         });
+    }
+
+    @Test
+    void aSuccessorKeepsTheFileForACheckThatCannotBeSurveyed() throws Exception {
+        try (var site = new FileSite(folders).withLinks()) {
+            Deleter.InUse inUse = (connection, keys) -> keys.stream().filter("./docs/a"::equals).toList();
+            site.deleter = new Deleter(inUse, site.store);
+            site.rename("docs/a", "./docs/a");
+            site.drop("docs/a");
+            assertTrue(site.store.exists("docs/a"));
+            assertEquals(List.of(), site.queued());
+        }
+    }
+
+    @Test
+    void aNameWithoutAFileIsInNoDoubtAndPromisesNoMove() throws Exception {
+        try (var site = new FileSite(folders).withLinks()) {
+            site.use("new");
+            site.rename("old", "new");
+            site.enqueue("old");
+            assertTrue(site.report().get("old").contains("nothing would be removed"));
+            site.work("old");
+            assertEquals("quarantined", site.outbox().fates.get("files/old"));
+        }
+    }
+
+    @TestFactory
+    Stream<DynamicTest> folding() {
+        return each("folding", 4, row -> {
+            String file = spelled(row.get(0));
+            boolean keeps = row.get(3).equals("yes");
+            assumeTrue(file.matches("\\p{ASCII}*") || "UTF-8".equals(System.getProperty("sun.jnu.encoding")),
+                    "Java can name such a file only in a UTF-8 locale");
+            try (var site = new FileSite(folders).withLinks()) {
+                site.put(file);
+                site.putBeside(file, spelled(row.get(1)));
+                site.use(spelled(row.get(2)));
+                assertEquals(keeps, !site.report().containsKey(file));
+                site.drop(file);
+                assertEquals(keeps, site.store.exists(file));
+            }
+        });
+    }
+
+    private static String spelled(String cell) {
+        return cell.contains("NFD:") ? Normalizer.normalize(cell.replace("NFD:", ""), Normalizer.Form.NFD) : cell;
+    }
+
+    @Test
+    void foldingKeepsAPlaceholderInAnotherCase() throws Exception {
+        try (var site = new FileSite(folders).withLinks()) {
+            site.put("LOGO");
+            site.putBeside("LOGO", "=logo");
+            assertFalse(site.report().containsKey("LOGO"));
+        }
+    }
+
+    @Test
+    void aSurveyServesNeitherLaterKeysNorBothAMoveAndItsPurge() throws Exception {
+        try (var site = new FileSite(folders).withLinks()) {
+            var engine = new DeleterEngine(new DeleterOptions(FileSite.COLUMNS, site.store::delete, site.store));
+            Callable<Aliases> survey = () -> {
+                Thread.sleep(10); // A survey that takes no time expires at once.
+                return engine.context(site.client, "files").survey();
+            };
+            var lasting = new AliasCache(null);
+            assertNotSame(lasting.recent(survey, Long.MIN_VALUE), lasting.recent(survey, Link.now()));
+            var instant = new AliasCache(Duration.ZERO);
+            assertNotSame(instant.recent(survey, Long.MIN_VALUE), instant.recent(survey, Long.MIN_VALUE));
+        }
     }
 
     @TestFactory
@@ -136,7 +149,7 @@ class FileNamesTest {
 
     @Test
     void aThumbnailIsNoOrphan() throws Exception {
-        try (var site = new Site()) {
+        try (var site = new FileSite(folders).withLinks()) {
             site.store.putProbe("docs/a.small");
             site.use("second");
             assertTrue(site.report().get("docs/a.small").startsWith("derived"));
@@ -145,8 +158,8 @@ class FileNamesTest {
 
     @Test
     void aLinkIsRestoredAndErasedWithItsFile() throws Exception {
-        try (var site = new Site()) {
-            Leasehold client = site.kit.client();
+        try (var site = new FileSite(folders).withLinks()) {
+            Leasehold client = site.client;
             site.drop("docs/a", "docs/link");
             assertEquals("restored", site.deleter.restore(client, "files", List.of("./current/link")).get(0).type());
             assertTrue(Files.exists(site.root.resolve("docs/link")));
@@ -161,10 +174,10 @@ class FileNamesTest {
 
     @Test
     void anErasureNamesATargetOutsideTheStore() throws Exception {
-        try (var site = new Site()) {
+        try (var site = new FileSite(folders).withLinks()) {
             Path outside = Files.createFile(site.root.resolveSibling("volume/scan"));
             Files.createSymbolicLink(site.root.resolve("imported"), outside);
-            Finding finding = site.deleter.erase(site.kit.client(), "files", "imported", "ann", "a leak");
+            Finding finding = site.deleter.erase(site.client, "files", "imported", "ann", "a leak");
             assertEquals("failed", finding.type());
             assertTrue(finding.detail().contains(outside.toString()) && Files.exists(outside));
         }
