@@ -100,9 +100,13 @@ def _database_of(queryset: Any) -> str:
 
 
 def _lock(model: Any, alias: str, fields: list[Any], **conditions: Any) -> Rows:
-    """Bypasses the managers, which may hide rows. PostgreSQL's stronger lock would block checks of foreign keys."""
-    rows = models.QuerySet(model._meta.concrete_model, using=alias).filter(**conditions).order_by("pk")
-    rows = rows.select_for_update(no_key=connections[alias].features.has_select_for_no_key_update)
+    """Bypasses the managers, which may hide rows."""
+    return _lock_rows(models.QuerySet(model._meta.concrete_model, using=alias).filter(**conditions), alias, fields)
+
+
+def _lock_rows(rows: Any, alias: str, fields: list[Any]) -> Rows:
+    """PostgreSQL's stronger lock would block the checks of foreign keys."""
+    rows = rows.order_by("pk").select_for_update(no_key=connections[alias].features.has_select_for_no_key_update)
     return {row[0]: row[1:] for row in rows.values_list("pk", *(field.name for field in fields))}
 
 
@@ -168,7 +172,10 @@ def _save(original: Callable[..., Any], queryset: Any, values: list[Any], *more:
         if result := original(unchanged, values, *more, **options):  # The usual save needs only this statement.
             return result
     with changing(alias) as changes:
-        before = _lock_all(queryset, alias, fields)
+        if queryset.model._base_manager.auto_created:  # A save then selects its row by the primary key alone.
+            before = _lock_rows(queryset, alias, fields)
+        else:
+            before = _lock_all(queryset, alias, fields)
         result = original(queryset, values, *more, **options)
         if is_computed:
             after = _lock_each(queryset.model, alias, fields, list(before))
