@@ -1,6 +1,5 @@
 """An application with a real folder, a SQLite database and the test kit, for the tests of a Deleter."""
 
-import functools
 import os
 import sqlite3
 
@@ -20,10 +19,14 @@ class FileSite:
         self.root = folder / "store"
         self.root.mkdir()
         self.store = leasehold.FolderStore(self.root)
-        self.connect = functools.partial(sqlite3.connect, folder / "db")
         self.deleter = self.new_deleter()
         with self.connect() as connection:
             connection.execute("CREATE TABLE document (file text, body text)")
+
+    def connect(self):
+        connection = sqlite3.connect(self.root.parent / "db")
+        connection.execute("PRAGMA synchronous = OFF")
+        return connection
 
     def new_deleter(self, in_use=None, **options):
         columns = leasehold.Columns("document.file", leasehold.Column("document.body", contains=True), keep="logo*")

@@ -1,10 +1,10 @@
 """The report, the restore and the erasure follow their rule tables, and a Deleter refuses what it cannot do safely."""
 
 import pytest
+from file_site import DAY, FileSite, words
 
 import leasehold
 import leasehold.testing
-from file_site import DAY, FileSite, words
 from leasehold._files.catalog import TableColumn
 from leasehold._files.short_report import shorten
 from leasehold._files.usage import find_used
@@ -12,7 +12,8 @@ from rule_tables import rows
 
 
 @pytest.fixture
-def site(tmp_path):
+def site(tmp_path, monkeypatch):
+    monkeypatch.setattr("leasehold._files.inventory._PARTITIONS", 3)  # Each is a temporary file.
     with leasehold.testing.Kit() as kit:
         yield FileSite(tmp_path, kit)
 

@@ -5,10 +5,10 @@ import os
 import unicodedata
 
 import pytest
+from file_site import DAY, FileSite, words
 
 import leasehold
 import leasehold.testing
-from file_site import DAY, FileSite, words
 from leasehold._files.alias_cache import AliasCache
 from leasehold._files.aliases import Aliases
 from leasehold._files.derived import DerivedFiles
@@ -16,7 +16,8 @@ from rule_tables import rows
 
 
 @pytest.fixture
-def site(tmp_path):
+def site(tmp_path, monkeypatch):
+    monkeypatch.setattr("leasehold._files.inventory._PARTITIONS", 3)  # Each is a temporary file.
     with leasehold.testing.Kit() as kit:
         yield FileSite(tmp_path, kit).with_links()
 

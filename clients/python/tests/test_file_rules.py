@@ -153,7 +153,9 @@ def test_bytes(value, name, answer):
 
 def select(settings, schemas):
     found = [
-        files.catalog.TableColumn(f"{one.strip('!')}.t.c", "", "", "hidden" if "!" in one else None, one.startswith("own"))
+        files.catalog.TableColumn(
+            f"{one.strip('!')}.t.c", "", "", "hidden" if "!" in one else None, one.startswith("own")
+        )
         for one in schemas.split()
     ]
     try:

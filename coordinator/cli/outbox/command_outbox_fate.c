@@ -13,8 +13,10 @@ static const struct argument_option options[] = {
 static const char *const fates[] = {"kept", "quarantined", "restored", "deleted", NULL};
 
 static const struct output_column columns[] = {
-    {"fate", "FATE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},         {"decided_at", "WHEN", OUTPUT_TIME, OUTPUT_EVERYWHERE},
-    {"due_at", "NEXT CHECK", OUTPUT_TIME, OUTPUT_EVERYWHERE}, {"key", "KEY", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"fate", "FATE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"decided_at", "WHEN", OUTPUT_TIME, OUTPUT_EVERYWHERE},
+    {"due_at", "NEXT CHECK", OUTPUT_TIME, OUTPUT_EVERYWHERE},
+    {"key", "KEY", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"reason", "REASON", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"since_then", "SINCE THEN", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
 };

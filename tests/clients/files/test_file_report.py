@@ -157,7 +157,9 @@ def test_columns__name_the_value_that_a_key_function_fails_for(site):
 def test_columns__ask_the_server_for_no_pattern_of_a_whole_bundle(site, monkeypatch):
     site.use("see 7.png")
     queries, stream = [], leasehold._files.column_reader.stream
-    monkeypatch.setattr(leasehold._files.column_reader, "stream", lambda *call: queries.append(call[1]) or stream(*call))
+    monkeypatch.setattr(
+        leasehold._files.column_reader, "stream", lambda *call: queries.append(call[1]) or stream(*call)
+    )
     in_use = leasehold.Columns(leasehold.Column("document.file", contains=True))
     with site.connect() as connection:
         for keys in ["7.png", "8.png"], [f"{number}.png" for number in range(100)]:
@@ -197,7 +199,9 @@ def test_report__reads_each_column_once(site, monkeypatch):
     site.put(*names), site.use(names[0]), site.app.query("CREATE TABLE post (body text)")
     site.app.query("INSERT INTO post VALUES (%s)", " ".join(names[:2000:2]))
     stream = leasehold._files.column_reader.stream
-    monkeypatch.setattr(leasehold._files.column_reader, "stream", lambda *call: queries.append(call[1]) or stream(*call))
+    monkeypatch.setattr(
+        leasehold._files.column_reader, "stream", lambda *call: queries.append(call[1]) or stream(*call)
+    )
     monkeypatch.setattr(leasehold._files.column_reader.ColumnReader, "values_equal_to", None)
     found = report(site, site.deleter(leasehold.Column("post.body", contains=True)))
     assert of_type(found, "orphan").keys() == set(names) - set(names[:2000:2]) and len(queries) == 2

@@ -25,7 +25,9 @@ class ColumnReader:
 
     def values(self, order_and_limit: str = "") -> Iterator[str]:
         column = self._column
-        return self._read(f"SELECT {column.value} FROM {column.table} WHERE {column.value} IS NOT NULL{order_and_limit}")
+        return self._read(
+            f"SELECT {column.value} FROM {column.table} WHERE {column.value} IS NOT NULL{order_and_limit}"
+        )
 
     def texts(self, patterns: Sequence[str] = ()) -> Iterator[str]:
         """Yields the texts that match one of the LIKE patterns, or all texts if there is no pattern."""

@@ -192,7 +192,9 @@ class Columns:
         return {column.label for declared in self._columns for column in declared._in_all_schemas(connection)}
 
     def _has_texts(self, connection: sql.Connection) -> bool:
-        return any(declared._has_texts(column) for declared in self._columns for column in declared._in_all_schemas(connection))
+        return any(
+            declared._has_texts(column) for declared in self._columns for column in declared._in_all_schemas(connection)
+        )
 
     def _sample(self, connection: sql.Connection, _prefix: str) -> Iterator[str]:
         """Yields some keys with this prefix that the store should have."""

@@ -7,9 +7,9 @@ from .. import _say as say
 from .._db import outbox
 from .._link.kafka import log
 from .._wire import NAME_BYTES
+from .context import DeleterContext
 from .finding import Finding
 from .legacy_quarantine import adopt
-from .context import DeleterContext
 from .store import SOFT_DELETED
 
 _REASON_MAX = 2000  # MySQL's column cannot hold a list of a thousand versions.

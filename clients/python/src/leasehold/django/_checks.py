@@ -56,7 +56,11 @@ def _is_silenced(finding: _Finding) -> bool:
 
 def _of_the_project() -> Iterator[_Finding]:
     for field in _files.all_fields():
-        if _files.is_watched(_files.storage_in(field)) and _belongs_to_project(field.model) and not _files.is_indexed(field):
+        if (
+            _files.is_watched(_files.storage_in(field))
+            and _belongs_to_project(field.model)
+            and not _files.is_indexed(field)
+        ):
             hint = "Add db_index=True, or give the kind bundles, which share one read among their files."
             yield _Finding("W001", field, say.COLUMN_NOT_INDEXED(), hint)
     for alias in _files.databases():

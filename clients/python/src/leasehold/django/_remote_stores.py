@@ -144,7 +144,9 @@ class AzureStore(_BucketStore):
 class GoogleStore(_BucketStore):
     """The GoogleCloudStorage of django-storages. The server copies, and gives the copy its ACL in the same call."""
 
-    _COPIED_PROPERTIES = "cacheControl contentDisposition contentEncoding contentLanguage contentType storageClass".split()
+    _COPIED_PROPERTIES = (
+        "cacheControl contentDisposition contentEncoding contentLanguage contentType storageClass".split()
+    )
 
     def exists(self, key: str) -> bool:
         return self._storage.bucket.get_blob(self._root + key) is not None
@@ -159,7 +161,9 @@ class GoogleStore(_BucketStore):
         if acl and original_of(target):
             metadata[_ACCESS] = json.dumps(acl)
             acl = [grant for grant in acl if grant["entity"] not in ("allUsers", "allAuthenticatedUsers")]
-        new._properties.update({name: old._properties[name] for name in self._COPIED_PROPERTIES if name in old._properties})
+        new._properties.update(
+            {name: old._properties[name] for name in self._COPIED_PROPERTIES if name in old._properties}
+        )
         new._properties["metadata"] = metadata
         if acl:
             new._properties["acl"] = acl
