@@ -143,7 +143,7 @@ def test_renamed_row__keeps_a_shared_file_until_the_advice_is_followed(site, sma
         rows = small_place.ctl_json("outbox", "fate", "files", app_database=site.app.url)
         return {site.name_of(row["key"]): f"{row['fate']}: {row.get('since_then')}" for row in rows}
 
-    for row, name in enumerate(["계약서", "draft"]):
+    for row, name in enumerate(["계약서", "draft"], 1):
         site.call("put", name, name)
         site.call("set", row, name)
         site.call("set", row, f"new {name}")
@@ -156,13 +156,13 @@ def test_renamed_row__keeps_a_shared_file_until_the_advice_is_followed(site, sma
     assert fates() == dict.fromkeys(["draft", "계약서"], "kept: a repair shows only after the next check")
 
     (site.root / "계약서").rename(site.root / "new 계약서")
-    site.call("set", 1, "draft")
+    site.call("set", 2, "draft")
     site.app.query(problem["choices"][1]["command"])
     site.call("work")
     site.wait_until_idle()
     assert problems() == []
     assert fates() == {"draft": "kept: it is used again, or no longer queued", "계약서": "quarantined: None"}
-    site.call("drop", 1)
+    site.call("drop", 2)
     assert fates()["draft"] == "kept: it was queued again"
 
 
@@ -185,10 +185,10 @@ def start_worker_with_a_lasting_survey(site, row):
 
 @ON_FOLDERS
 def test_name_that_is_newer_than_the_survey__keeps_its_file(site):
-    for row, name in enumerate("abcd"):
+    for row, name in enumerate("abcd", 1):
         site.call("put", name, name)
         site.call("set", row, name)
-    start_worker_with_a_lasting_survey(site, 0)
+    start_worker_with_a_lasting_survey(site, 1)
     assert site.call("read", "a") is None
     site.call("set", 10, "./a")
     site.wait_until_idle()
@@ -196,12 +196,12 @@ def test_name_that_is_newer_than_the_survey__keeps_its_file(site):
 
     site.call("rest")
     site.call("no quarantine")
-    start_worker_with_a_lasting_survey(site, 1)
+    start_worker_with_a_lasting_survey(site, 2)
     (site.root / "link").symlink_to("d")
     site.call("insert", 12, "././c")
     site.call("insert", 13, "link")
-    site.call("drop", 2)
     site.call("drop", 3)
+    site.call("drop", 4)
     site.app.make_due(WAITS)
     site.wait_until_idle()
     assert sorted(site.stored()) == ["a", "c", "d", "link"]
