@@ -203,8 +203,8 @@ class GoogleStore(_BucketStore):
 class S3Store(_BucketStore):
     """The S3Storage of django-storages. The server copies. In the quarantine, only the owner can read an object."""
 
-    _COPIED_PROPERTIES = """CacheControl ContentDisposition ContentEncoding ContentLanguage ContentType Expires SSEKMSKeyId
-        ServerSideEncryption StorageClass WebsiteRedirectLocation""".split()
+    _COPIED_PROPERTIES = """CacheControl ContentDisposition ContentEncoding ContentLanguage ContentType Expires
+        SSEKMSKeyId ServerSideEncryption StorageClass WebsiteRedirectLocation""".split()
     _GRANTS = {"READ": "Read", "READ_ACP": "ReadACP", "WRITE_ACP": "WriteACP", "FULL_CONTROL": "FullControl"}
     _EVERYONE = 'uri="http://acs.amazonaws.com/groups/global/AllUsers"'
     _KEY_BYTES = 1024
