@@ -54,8 +54,12 @@ class Member(models.Model):
     passport = models.FileField(blank=True, storage=storages["private"])
 
 
+def store():
+    return leasehold.django.deleter()._engine.options.store
+
+
 def stored():
-    return sorted(key.partition(":")[2] for key, _, _ in leasehold.django.deleter()._store.objects(""))
+    return sorted(key.partition(":")[2] for key, _, _ in store().objects(""))
 
 
 def command(*words):
@@ -95,7 +99,7 @@ class Files(unittest.TestCase):
         self.kit = self.enterContext(leasehold.testing.Kit())
         connection.cursor().execute(f"DELETE FROM {Member._meta.db_table}")
         for name in stored():
-            leasehold.django.deleter()._store.delete(f"default:{name}")
+            store().delete(f"default:{name}")
 
     def work(self):
         self.kit.work("files", handler := leasehold.django.deleter(), batches=True)
@@ -121,11 +125,11 @@ class Files(unittest.TestCase):
 
     def test_the_probe_passes_and_a_file_is_erased(self):
         Member.objects.create(avatar=default_storage.save(NAME, ContentFile(b"text")))
-        deleter = leasehold.django.deleter()
+        engine = leasehold.django.deleter()._engine
         with self.assertNoLogs("leasehold"):
-            deleter._proof.require("default:", [f"default:{NAME}"], list, bool)
-            deleter._proof._probe("default:", "default:top.png")  # where Azure drops the dot of its name
-        self.assertEqual((stored(), deleter._steps._can_hide), ([NAME], {"default:": True}))
+            engine._store_check.require("default:", [f"default:{NAME}"], leasehold._files.store_check.NoEvidence())
+            engine._store_check._probe("default:", "default:top.png")  # where Azure drops the dot of its name
+        self.assertEqual((stored(), engine.quarantine._can_hide), ([NAME], {"default:": True}))
         command("erase_files", f"default:{NAME}", "--actor", "ann", "--reason", "a test")
         self.assertEqual(stored(), [])
         self.assertEqual("soft-deleted" in erase(NAME).detail, CLOUD == "google")
@@ -149,7 +153,7 @@ class Files(unittest.TestCase):
 
     def test_what_an_earlier_release_has_quarantined_is_purged(self):
         self.drop("a"), self.work()
-        leasehold.django.deleter()._store.delete(f"default:{stored()[0]}")
+        store().delete(f"default:{stored()[0]}")
         default_storage.save(".quarantine/a", ContentFile(b"text"))
         self.assertEqual((self.work(), stored()), ({"deleted": 1}, []))
 

@@ -57,7 +57,7 @@ class Quarantine(TransactionTestCase):
             model.objects.update(file=first)
             self.assertEqual((self.work(), deleted), ({"quarantined": 1, "restored": 1}, []))
             self.assertEqual((self.work(), deleted.pop()), ({"deleted": 1}, ("second", False)))
-            self.assertEqual(list(deleter()._store.objects(".quarantine/")), [])
+            self.assertEqual(list(deleter()._engine.options.store.objects(".quarantine/")), [])
             with storage.open(first) as content:
                 self.assertEqual(content.read().decode(), "첫째")
             storage.delete(first)
