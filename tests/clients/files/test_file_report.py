@@ -156,8 +156,10 @@ def test_columns__name_the_value_that_a_key_function_fails_for(site):
 
 def test_columns__ask_the_server_for_no_pattern_of_a_whole_bundle(site, monkeypatch):
     site.use("see 7.png")
-    queries, stream = [], leasehold._files.columns.stream
-    monkeypatch.setattr(leasehold._files.columns, "stream", lambda *call: queries.append(call[1]) or stream(*call))
+    queries, stream = [], leasehold._files.column_reader.stream
+    monkeypatch.setattr(
+        leasehold._files.column_reader, "stream", lambda *call: queries.append(call[1]) or stream(*call)
+    )
     in_use = leasehold.Columns(leasehold.Column("document.file", contains=True))
     with site.connect() as connection:
         for keys in ["7.png", "8.png"], [f"{number}.png" for number in range(100)]:
@@ -196,19 +198,20 @@ def test_report__reads_each_column_once(site, monkeypatch):
     names, queries = [f"{number}.png" for number in range(2500)], []
     site.put(*names), site.use(names[0]), site.app.query("CREATE TABLE post (body text)")
     site.app.query("INSERT INTO post VALUES (%s)", " ".join(names[:2000:2]))
-    stream = leasehold._files.columns.stream
-    monkeypatch.setattr(leasehold._files.columns, "stream", lambda *call: queries.append(call[1]) or stream(*call))
-    monkeypatch.setattr(leasehold._files.columns, "_matches", None)
+    stream = leasehold._files.column_reader.stream
+    monkeypatch.setattr(
+        leasehold._files.column_reader, "stream", lambda *call: queries.append(call[1]) or stream(*call)
+    )
+    monkeypatch.setattr(leasehold._files.column_reader.ColumnReader, "values_equal_to", None)
     found = report(site, site.deleter(leasehold.Column("post.body", contains=True)))
     assert of_type(found, "orphan").keys() == set(names) - set(names[:2000:2]) and len(queries) == 2
 
 
-@pytest.mark.parametrize("limit", ["search.ROWS_MAX", "report.PAGE"])
-def test_report__queues_nothing_if_a_column_may_name_more_orphans(site, monkeypatch, limit):
+def test_report__queues_nothing_if_a_column_may_name_more_orphans(site, monkeypatch):
     site.put("used.png", "a.png", "b.png", "c.png"), site.use("used.png")
     site.app.query("CREATE TABLE history (file text)")
     site.app.query("INSERT INTO history VALUES ('a.png'), ('b.png'), ('c.png')")
-    monkeypatch.setattr(f"leasehold._files.{limit}", 2)
+    monkeypatch.setattr("leasehold._files.column_search.ROWS_MAX", 2)
     with pytest.raises(leasehold.LeaseError, match="history.file names orphans"):
         report(site, site.deleter(), queue="")
     assert site.app.keys() == []
@@ -340,8 +343,20 @@ def test_report__needs_no_outbox_and_passes_an_unreadable_folder(request, tmp_pa
 
 def test_report__asks_a_function_and_bounds_its_search(site, monkeypatch):
     site.put("used.png", "orphan.png"), site.use("one", "two", "orphan.png")
-    monkeypatch.setattr(leasehold._files.search, "ROWS_MAX", 2)
+    monkeypatch.setattr(leasehold._files.column_search, "ROWS_MAX", 2)
     deleter = leasehold.Deleter(lambda _, keys: {"used.png"} & set(keys), site.store, database=site.connect)
     found = report(site, deleter)
     assert of_type(found, "orphan").keys() == {"orphan.png"} and ("column", "document.file") not in found
     assert found["unsearched", "document.file"] == "only its first 2 rows were read"
+
+
+def test_advice_for_an_index_of_thumbnails__frees_replaced_pictures_and_keeps_thumbnails(site):
+    site.put("new.png", "old.png", "cache/9f86.jpg")
+    site.use("new.png")
+    site.app.query("CREATE TABLE thumbnail (entry text)")
+    site.app.query("INSERT INTO thumbnail VALUES ('old.png new.png cache/9f86.jpg')")
+    advice = report(site, site.deleter())["column", "thumbnail.entry"]
+    assert re.search("ignore it .* index of thumbnails.* folder as files to keep", advice)
+    columns = leasehold.Columns("document.file", ignore="*.thumbnail.entry", keep="cache/*")
+    found = report(site, leasehold.Deleter(columns, site.store, database=site.connect), queue="")
+    assert not of_type(found, "column") and site.app.keys() == ["old.png"]

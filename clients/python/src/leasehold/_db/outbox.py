@@ -8,13 +8,10 @@ from typing import Any
 from .. import _backend
 from .. import _say as say
 from .._errors import LeaseError
-from . import sql
+from . import sql, successors
 from .stream import stream
 
 KEYS_PER_CALL = 5000
-_SUCCESSOR = "leasehold.successor"
-"""In the payload of a replaced file: the key that its row got instead."""
-_REPLACED_PER_CALL = 500  # with the longest keys, a statement then has under 3 MB
 _BYTES_PER_CALL = 1_000_000  # well below the smallest max_allowed_packet that a supported server has by default
 _PAYLOAD_AND_DELAY = ", %s::text::jsonb, %s::float8 * interval '1 s'"
 _MORE = {
@@ -37,7 +34,7 @@ _REMEMBERS = {
     "AND routine_name = 'leasehold_remember'",
 }
 _REFERENCE_ALL = "SELECT lease_outbox.reference(%s, k) FROM unnest(%s::text[]) WITH ORDINALITY t (k, n) ORDER BY n"
-_ENQUEUE_EACH = """SELECT count(lease_outbox.enqueue(%s, k, p::jsonb, %s::float8 * interval '1 s'))
+_ENQUEUE_EACH = """SELECT count(lease_outbox.enqueue(%s, k, p::jsonb))
     FROM unnest(%s::text[], %s::text[]) t (k, p)"""
 # As leasehold_enqueue, which costs a call for each row. The caller has checked the keys and the payloads.
 # next_payload comes first, because on MariaDB an assignment to `payload` overwrites the text of VALUES(payload).
@@ -50,6 +47,10 @@ _NOT_BEGUN = {
     sql.POSTGRESQL: "SELECT 1 FROM lease_outbox.item WHERE kind = %s AND name = %s AND NOT has_begun",
     sql.MYSQL: "SELECT 1 FROM leasehold_outbox WHERE kind = %s AND name = UNHEX(%s) AND NOT has_begun",
 }
+_SINCE_SENT = """SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint - max(serial)
+    FROM lease_outbox.item WHERE kind = %s AND name = ANY (%s::text[])"""
+_SINCE_SENT_MYSQL = """SELECT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) - MAX(serial)
+    FROM leasehold_outbox WHERE kind = %s AND name IN ({})"""
 # `reference` makes a purge a check that is due now, so it is among the last rows to become due, or has been sent.
 _WANTED_BACK = """SELECT i.name FROM (
     (SELECT name, payload, has_begun FROM {rows} WHERE kind = %s AND {waits} AND due_at <= {now}
@@ -84,21 +85,6 @@ def _has(connection: sql.Connection, table: str, mysql_table: str, kind: str, ke
         return bool(sql.rows(connection, query + condition, [kind, key]))
 
 
-def successor_in(payload: object) -> str | None:
-    successor = payload.get(_SUCCESSOR) if isinstance(payload, dict) else None
-    return successor if isinstance(successor, str) else None
-
-
-def store_replaced(connection: sql.Connection, kind: str, successors: dict[str, str], delay: float) -> None:
-    """Enqueues valid keys, each with its successor."""
-    payloads = [(key, json.dumps({_SUCCESSOR: successors[key]}, ensure_ascii=False)) for key in sorted(successors)]
-    if len(set(successors.values())) == 1:
-        current().store(connection, kind, sorted(successors), payloads[0][1], delay)
-        return
-    for at in range(0, len(payloads), _REPLACED_PER_CALL):
-        current().store_each(connection, kind, dict(payloads[at : at + _REPLACED_PER_CALL]), delay)
-
-
 def current() -> _backend.Outboxes:
     return _backend.current.outboxes or _Tables()
 
@@ -112,6 +98,17 @@ def have_begun(connection: sql.Connection, kind: str, keys: list[str]) -> bool:
     with _dialect_of(connection) as dialect:
         names = (key.encode().hex() if dialect == sql.MYSQL else key for key in keys)
         return not any(sql.rows(connection, _NOT_BEGUN[dialect], [kind, name]) for name in names)
+
+
+def seconds_since_sent(connection: sql.Connection, kind: str, keys: list[str]) -> float:
+    """Returns the time since a forwarder first sent the newest of these keys. A row's serial is that moment."""
+    with _dialect_of(connection) as dialect:
+        if dialect == sql.MYSQL:
+            query = _SINCE_SENT_MYSQL.format(", ".join(["UNHEX(%s)"] * len(keys)))
+            (microseconds,) = sql.select(connection, query, kind, *(key.encode().hex() for key in keys))
+        else:
+            (microseconds,) = sql.select(connection, _SINCE_SENT, kind, keys)
+    return max(0, int(microseconds or 0)) / 1e6
 
 
 def wanted_back(connection: sql.Connection, kind: str) -> list[str]:
@@ -184,15 +181,14 @@ class _Tables:
             for part in _parts(keys):
                 _call(connection, "enqueue_all", kind, part, text, delay)
 
-    def store_each(self, connection: sql.Connection, kind: str, payloads: dict[str, str], delay: float = 0) -> None:
+    def store_each(self, connection: sql.Connection, kind: str, payloads: dict[str, str]) -> None:
         """One statement for a page of keys, each with its own payload."""
         keys = sorted(payloads)
         with _dialect_of(connection) as dialect:
             if dialect == sql.POSTGRESQL:
-                sql.rows(connection, _ENQUEUE_EACH, [kind, delay, keys, [payloads[key] for key in keys]])
+                sql.rows(connection, _ENQUEUE_EACH, [kind, keys, [payloads[key] for key in keys]])
                 return
-            due = f"UTC_TIMESTAMP(6) + INTERVAL {round(delay * 1e6)} MICROSECOND" if delay else "UTC_TIMESTAMP(6)"
-            marks = ", ".join([f"(%s, UNHEX(%s), %s, {due})"] * len(keys))
+            marks = ", ".join(["(%s, UNHEX(%s), %s, UTC_TIMESTAMP(6))"] * len(keys))
             values = [value for key in keys for value in (kind, key.encode().hex(), payloads[key])]
             sql.rows(connection, _ENQUEUE_EACH_MYSQL.format(marks), values)
 
@@ -233,20 +229,20 @@ class _Tables:
         condition = " AND fate = 'quarantined' AND reason IS NULL"
         return _has(connection, "lease_outbox.fate", "leasehold_fate", kind, key, condition)
 
-    def successors(self, connection: sql.Connection, kind: str, key: str | None = None) -> dict[str, str]:
-        """Those of all replaced files that are queued, or of one."""
-        if key is None and not is_installed(connection):
-            return {}
+    def restored(self, connection: sql.Connection, kind: str, reason: str) -> list[str]:
+        """Returns the keys whose last fate is a restore with this reason."""
+        if not is_installed(connection) or not self.remembers(connection):
+            return []
         with _dialect_of(connection) as dialect:
-            table = "leasehold_outbox" if dialect == sql.MYSQL else "lease_outbox.item"
-            payload = "COALESCE(next_payload, payload)"
-            query = f"SELECT name, {payload} FROM {table} WHERE kind = %s AND {payload} LIKE %s"
-            values = [kind, f"%{_SUCCESSOR}%"]
-            if key is not None:
-                query += " AND name = UNHEX(%s)" if dialect == sql.MYSQL else " AND name = %s"
-                values.append(key.encode().hex() if dialect == sql.MYSQL else key)
-            rows = sql.rows(connection, query, values)
-        return {sql.text_of(name): successor for name, text in rows if (successor := successor_in(json.loads(text)))}
+            table = "leasehold_fate" if dialect == sql.MYSQL else "lease_outbox.fate"
+            query = f"SELECT name FROM {table} WHERE kind = %s AND fate = 'restored' AND reason = %s"
+            return [sql.text_of(key) for (key,) in sql.rows(connection, query, [kind, reason])]
+
+    def add_successors(self, connection: sql.Connection, kind: str, pairs: set[tuple[str, str]]) -> None:
+        successors.write(connection, kind, pairs)
+
+    def successors(self, connection: sql.Connection, kind: str, keys: list[str]) -> dict[str, list[str]]:
+        return successors.read(connection, kind, keys)
 
     def keys(self, connection: sql.Connection, kind: str) -> Iterator[str]:
         with _dialect_of(connection) as dialect:

@@ -9,7 +9,7 @@ import contextvars
 import sys
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from django.db import connections, transaction
@@ -26,7 +26,7 @@ from ._names import Names
 Rows = dict[Any, tuple[str | None, ...]]
 """The names in some fields, by primary key."""
 under_way = contextvars.ContextVar[tuple["Changes", ...]]("leasehold_changes", default=())
-"""Those that the outbox does not know yet, as while a deletion's receivers run."""
+"""The changes that the outbox does not know yet, as while a deletion's receivers run."""
 
 
 def install() -> None:
@@ -34,10 +34,11 @@ def install() -> None:
 
 
 class _Unconfirmed:
-    """It waits among the connection's callbacks, because Django discards those of a savepoint that rolls back."""
+    """Added keys that are not locked yet. They pose as a commit's callback, which a savepoint's rollback discards."""
 
     def __init__(self, keys: set[str]) -> None:
-        self.keys, self.since = keys, time.monotonic()
+        self.keys = keys
+        self.since = time.monotonic()
 
     def __call__(self) -> None:
         pass
@@ -47,8 +48,8 @@ class Changes:
     def __init__(self) -> None:
         self.added: dict[Any, set[Any]] = defaultdict(set)
         self.dropped: dict[Any, set[Any]] = defaultdict(set)
-        self._successors: dict[tuple[Any, str | None], str] = {}
-        """For a field and a dropped name, the name that the row got instead."""
+        self._replaced: set[tuple[Any, str, str]] = set()
+        """The field, the old name and the new name of each row that has exchanged one name for another."""
 
     def compare(self, fields: list[Any], before: Rows, after: Rows) -> None:
         for pk, olds in before.items():
@@ -57,37 +58,69 @@ class Changes:
                     self.dropped[field].add(old)
                     self.added[field].add(new)
                     if old and new:
-                        self._successors[field, old] = new
+                        self._replaced.add((field, old, new))
 
     def send(self, alias: str, is_fixture: bool) -> None:
-        db, deletions = connections[alias], _files.outbox_of(alias)
-        added: set[str] = set()
-        delays: dict[str, float] = {}
-        successors: dict[str, str] = {}
-        keys_of = {field: _Keys(field) for field in (*self.added, *self.dropped)}
-        for field, names in self.added.items():
-            added |= keys_of[field].needed_by(names)
-        for field in sorted(self.dropped, key=_files.delays.__getitem__):
-            for name in self.dropped[field]:
-                if (key := keys_of[field].of(name)) and key not in added:
-                    delays[key] = _files.delays[field]
-                    if successor := keys_of[field].of(self._successors.get((field, name))):
-                        successors[key] = successor
-        if added and (delays or is_fixture or not _put_off(db, added)):
-            # The dropped keys are locked with them, or two rows that exchange their files could deadlock.
-            keys = sorted(added | delays.keys())
-            verdicts = zip(keys, outbox.current().reference(db, deletions.kind, keys), strict=True)
-            for key in (key for key, verdict in verdicts if verdict == "too_late" and key in added):
-                if not is_fixture:
-                    raise _too_late(deletions.kind, key)
-                log.error("a fixture refers to %s/%s, whose deletion has begun", deletions.kind, key)
+        db = connections[alias]
+        keys_of = {field: _Keys(field) for field in {*self.added, *self.dropped}}
+        needed = self._needed_keys(keys_of)
+        added = {key for key, _ in needed}
+        delays = {key: delay for key, delay in self._dropped_keys(keys_of).items() if key not in added}
+        already_sent = _reference(db, added, dropped=set(delays), is_fixture=is_fixture)
+        deletions = _files.outbox_of(alias)
         for delay in sorted(set(delays.values())):
-            keys = [key for key in delays if delays[key] == delay]
-            if cleared := [key for key in keys if key not in successors]:
-                deletions.enqueue_all(db, cleared, delay=delay)
-            outbox.store_replaced(
-                db, deletions.kind, {key: successors[key] for key in keys if key in successors}, delay
-            )
+            deletions.enqueue_all(db, [key for key in delays if delays[key] == delay], delay=delay)
+        # The worker that gets a sent key may have surveyed the unusual names already, so it is told of a new one.
+        new_aliases = {(key, name) for key, name in needed if name and key != name and key in already_sent}
+        successors = self._successors(keys_of) | new_aliases
+        if successors and _files.has_fate_table(alias):
+            outbox.current().add_successors(db, deletions.kind, successors)
+
+    def _needed_keys(self, keys_of: dict[Any, "_Keys"]) -> set[tuple[str, str | None]]:
+        """Returns each key that an added name needs, together with that name in the form of a key."""
+        needed: set[tuple[str, str | None]] = set()
+        for field, names in self.added.items():
+            keys = keys_of[field]
+            for name in names:
+                needed.update((key, keys.as_spelled(name)) for key in keys.needed_by(name))
+        return needed
+
+    def _dropped_keys(self, keys_of: dict[Any, "_Keys"]) -> dict[str, float]:
+        """Returns each dropped key with the longest delay of the fields that have dropped it."""
+        delays: dict[str, float] = {}
+        for field in sorted(self.dropped, key=_files.delays.__getitem__):
+            for key in filter(None, map(keys_of[field].of, self.dropped[field])):
+                delays[key] = _files.delays[field]
+        return delays
+
+    def _successors(self, keys_of: dict[Any, "_Keys"]) -> set[tuple[str, str]]:
+        """If the old name is a link, its targets get the successor too."""
+        successors: set[tuple[str, str]] = set()
+        for field, old, new in self._replaced:
+            if successor := keys_of[field].as_spelled(new):
+                successors.update((key, successor) for key in keys_of[field].needed_by(old) if key != successor)
+        return successors
+
+
+def _reference(db: Any, added: set[str], dropped: set[str], is_fixture: bool) -> set[str]:
+    """Returns the added keys whose deletion could not be withdrawn, and which a worker will therefore check.
+
+    It locks the dropped keys with the added ones, or two rows that exchange their files could deadlock.
+    """
+    if not added:
+        return set()
+    if not dropped and not is_fixture and _put_off(db, added):
+        return set()
+    kind = _files.outbox_of(db.alias).kind
+    keys = sorted(added | dropped)
+    verdicts = dict(zip(keys, outbox.current().reference(db, kind, keys), strict=True))
+    for key in sorted(added):
+        if verdicts[key] != "too_late":
+            continue
+        if not is_fixture:
+            raise _too_late(kind, key)
+        log.error("a fixture refers to %s/%s, whose deletion has begun", kind, key)
+    return {key for key in added if verdicts[key] == "sent"}
 
 
 @contextlib.contextmanager
@@ -107,15 +140,21 @@ class _Keys:
 
     def __init__(self, field: Any) -> None:
         storage = _files.storage_in(field)
-        self._prefix, self._names = _files.prefix_of(storage), Names(storage)
-        self._defaults, self._is_kept = _files.defaults_of(field), _files.matcher("LEASEHOLD_FILES_KEEP")
+        self._prefix = _files.prefix_of(storage)
+        self._names = Names(storage)
+        self._defaults = _files.defaults_of(field)
+        self._is_kept = _files.matcher("LEASEHOLD_FILES_KEEP")
 
     def of(self, name: Any) -> str | None:
         return self._key(self._names.canonical(name)) if self._is_followed(name) else None
 
-    def needed_by(self, names: Iterable[Any]) -> set[str]:
-        needed = (file for name in names if self._is_followed(name) for file in self._names.needed_by(name))
-        return set(filter(None, map(self._key, needed)))
+    def as_spelled(self, name: Any) -> str | None:
+        return self._key(name) if self._is_followed(name) else None
+
+    def needed_by(self, name: Any) -> set[str]:
+        if not self._is_followed(name):
+            return set()
+        return set(filter(None, map(self._key, self._names.needed_by(name))))
 
     def _is_followed(self, name: Any) -> bool:
         return isinstance(name, str) and name != "" and name not in self._defaults and not self._is_kept(name)
@@ -133,7 +172,7 @@ def _too_late(kind: str, key: str) -> TooLate:
 
 
 def _put_off(db: Any, keys: set[str]) -> bool:
-    """Only inside the application's own atomic(), if that will commit."""
+    """Leaves the keys to the commit if it can, which needs an atomic() of the application's that will commit."""
     if len(db.atomic_blocks) < 2 or db.atomic_blocks[0]._from_testcase or not db.commit_on_exit:
         return False
     unconfirmed = _Unconfirmed(keys)
@@ -144,7 +183,8 @@ def _put_off(db: Any, keys: set[str]) -> bool:
 
 def _exit(original: Callable[..., Any], atomic: Any, *raised: Any) -> None:
     db = transaction.get_connection(atomic.using)
-    if db.run_on_commit and len(db.atomic_blocks) == 1 and raised[0] is None and not db.needs_rollback:
+    will_commit = len(db.atomic_blocks) == 1 and raised[0] is None and not db.needs_rollback
+    if will_commit and db.run_on_commit:
         try:
             _confirm(db, [entry[1] for entry in db.run_on_commit if isinstance(entry[1], _Unconfirmed)])
         except BaseException:
@@ -155,6 +195,7 @@ def _exit(original: Callable[..., Any], atomic: Any, *raised: Any) -> None:
 
 def _confirm(db: Any, waiting: list[_Unconfirmed]) -> None:
     if waiting and not db.closed_in_transaction:
-        kind, keys = _files.outbox_of(db.alias).kind, sorted({key for one in waiting for key in one.keys})
+        kind = _files.outbox_of(db.alias).kind
+        keys = sorted({key for unconfirmed in waiting for key in unconfirmed.keys})
         if late := outbox.current().confirm(db, kind, keys, time.monotonic() - waiting[0].since):
             raise _too_late(kind, min(late))
