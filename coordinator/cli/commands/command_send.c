@@ -261,8 +261,12 @@ static bool is_answer(const struct send *send, const struct document *value) {
                             : is_from(send, value, "origin.topic", "origin.partition", "origin.offset");
 }
 
-static void explain_out_of_step(struct cli *cli, const char *state) {
-    if (state != NULL && strcmp(state, "held") == 0)
+static void explain_out_of_step(const struct send *send, const char *state) {
+    const char *finding = send->compose.data != NULL ? document_text(send->compose.data, "what") : NULL;
+    struct cli *cli = send->cli;
+    if (finding != NULL && strcmp(finding, "doubts") != 0)
+        cli_note(cli, "nothing was changed: the period is not listed for %s; see 'leasectl stuck'", finding);
+    else if (state != NULL && strcmp(state, "held") == 0)
         cli_note(cli, "nothing was changed: the work is unfenced, so no fence can stop it; see 'leasectl cases'");
     else if (state != NULL)
         cli_note(cli, "nothing was changed: the lease is already %s and has no holder", state);
@@ -296,7 +300,7 @@ static bool take_result(struct send *send, const struct watch_record *record) {
     }
     show_record(send, record);
     if (send->is_composed && !explain_transfer(send->cli, document_text(record->value, "reason")) && outcome == LEASE_OUTCOME_OUT_OF_STEP)
-        explain_out_of_step(send->cli, document_text(record->value, "state"));
+        explain_out_of_step(send, document_text(record->value, "state"));
     if (send->ret_had_holder != NULL)
         *send->ret_had_holder = document_text(record->value, "holder") != NULL;
     send->is_answered = true;

@@ -6,7 +6,7 @@ import tomllib
 
 import pytest
 
-from leasectl import YES
+from leasectl import NO, YES
 from pages import ROOT
 from waiting import eventually
 
@@ -51,6 +51,8 @@ def report(month, finding):
 
 def test_late_rows_of_a_released_period__offer_a_redo_that_runs_and_names_the_loss(month):
     report(month, "late_rows")
+    outdated = month.ctl("dismiss", month.run, "--finding", "finished_in_copy", "--actor", "ann", "--reason", "stopped")
+    assert "not listed for finished_in_copy" in outdated.check(NO).err
     (problem,) = month.problems("late_change")
     assert "paid again" in problem["choices"][1]["condition"]
     month.follow(problem, "start-over")
