@@ -15,7 +15,7 @@ import java.util.Objects;
 import java.util.stream.StreamSupport;
 import javax.sql.DataSource;
 import leasehold.internal.jdbc.Dialect;
-import leasehold.internal.job.Row;
+import leasehold.internal.job.store.JobRow;
 import leasehold.internal.link.Wire;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
@@ -55,7 +55,7 @@ public final class CallsProbe {
             case "call":
                 return call(words[1], words[2].split(" "), List.of(words[3].split(" ")), words[4], words[5]);
             case "record":
-                Row period = backend().jobs.read(null, KIND + "/" + run).get("");
+                JobRow period = backend().jobs.read(null, KIND + "/" + run).get("");
                 return period == null ? null : period.state();
             case "observe":
                 LeaseRow lease = backend().decisions.rows.get(KIND + "/" + run);
@@ -160,7 +160,7 @@ public final class CallsProbe {
     private void move(String from, String to, String state, String basis) {
         MemoryTable table = backend().jobs;
         table.read(null, from).forEach((part, row) -> table.insert(null, to, part, !part.isEmpty() ? row
-                : new Row(row.fence(), row.commits(), state, row.position(),
+                : new JobRow(row.fence(), row.commits(), state, row.position(),
                         Objects.requireNonNullElse(basis, row.basis()), row.fences())));
         table.ended(true);
     }

@@ -4,8 +4,8 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
 import leasehold.annotation.Nullable;
-import leasehold.internal.job.Calendar;
 import leasehold.internal.job.CalendarCall;
+import leasehold.internal.job.calendar.Calendar;
 import leasehold.internal.link.Wire;
 
 /** The periods that a job owes: each is due when it has ended. Immutable. An invalid value throws at once. */

@@ -24,21 +24,21 @@ import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.ColumnTime;
 import leasehold.internal.jdbc.Frameworks;
 import leasehold.internal.job.Application;
-import leasehold.internal.job.Bounds;
 import leasehold.internal.job.CalendarCall;
-import leasehold.internal.job.Call;
-import leasehold.internal.job.Coverage;
-import leasehold.internal.job.Declared;
-import leasehold.internal.job.Entry;
-import leasehold.internal.job.Following;
-import leasehold.internal.job.History;
-import leasehold.internal.job.LateChanges;
+import leasehold.internal.job.EarlyFailureReporter;
+import leasehold.internal.job.InheritedCalendar;
+import leasehold.internal.job.LateChangeCheck;
 import leasehold.internal.job.NameCheck;
-import leasehold.internal.job.Output;
-import leasehold.internal.job.Reporter;
-import leasehold.internal.job.Sealed;
-import leasehold.internal.job.Span;
-import leasehold.internal.job.Unheard;
+import leasehold.internal.job.calendar.PeriodSpan;
+import leasehold.internal.job.checks.Reporter;
+import leasehold.internal.job.checks.TableProtectionCheck;
+import leasehold.internal.job.checks.TimeZoneCheck;
+import leasehold.internal.job.output.Output;
+import leasehold.internal.job.output.OutputEntry;
+import leasehold.internal.job.period.PeriodCall;
+import leasehold.internal.job.seal.SealedRows;
+import leasehold.internal.job.spec.JobSpec;
+import leasehold.internal.job.store.JobStore;
 import leasehold.internal.link.Wire;
 import leasehold.internal.money.Release;
 import leasehold.internal.money.SealedLists;
@@ -126,7 +126,7 @@ public final class JobCall {
      */
     public JobCall output(String... tables) {
         output.addAll(List.of(tables));
-        Entry.check(output, List.of(), calendar != null, columnZone() != null);
+        OutputEntry.check(output, List.of(), calendar != null, columnZone() != null);
         return this;
     }
 
@@ -306,7 +306,7 @@ public final class JobCall {
         return Optional.ofNullable(SealedLists.read(historyOfFinished(), client.backend.releasedTables(), period));
     }
 
-    private History historyOfFinished() {
+    private JobStore historyOfFinished() {
         if (period == null) {
             throw new IllegalStateException("a result is that of one period: name it in place of the calendar");
         }
@@ -321,10 +321,10 @@ public final class JobCall {
         DataSource source = takesDatabase && declared.database() != null ? declared.database() : database;
         Application framework = takesDatabase ? declared.application() : application;
         String known = declared != null ? declared.kind() : hasOwnKind ? kind : null;
-        History history = historyOf(client, framework, source, known != null ? known : kind, job);
+        JobStore history = historyOf(client, framework, source, known != null ? known : kind, job);
         try {
             var following =
-                    Following.find(history, known, job, after, first, declared == null ? null : declared.terms());
+                    InheritedCalendar.find(history, known, job, after, first, declared == null ? null : declared.terms());
             var call = new JobCall(client, job, null, JobCalendar.of(following.terms())).kind(following.kind())
                     .database(source).application(framework).after(after);
             call.options.addAll(options);
@@ -336,10 +336,10 @@ public final class JobCall {
         }
     }
 
-    private Unheard unheard(History history, String anyPeriod) {
+    private EarlyFailureReporter unheard(JobStore history, String anyPeriod) {
         String ownKind = history.run().split("/")[0];
         String subject = job + "/" + anyPeriod;
-        return new Unheard(
+        return new EarlyFailureReporter(
                 data -> client.link().call(ownKind, "report", subject, data.put("holder", client.holder()), "reported"),
                 data -> client.link().tell(ownKind, "report", subject, data));
     }
@@ -355,10 +355,10 @@ public final class JobCall {
         if (currency != null && sealed == null) {
             throw new IllegalStateException("the job " + job + " names a currency, but no seal");
         }
-        Entry.check(output, kept, calendar != null, columnZone() != null);
+        OutputEntry.check(output, kept, calendar != null, columnZone() != null);
         client.requireOpen();
-        History history = historyOf(client, application, database, kind, job);
-        Unheard unheard = unheard(history, calendar == null ? period : calendar.periods.first);
+        JobStore history = historyOf(client, application, database, kind, job);
+        EarlyFailureReporter unheard = unheard(history, calendar == null ? period : calendar.periods.first);
         var nameCheck = new NameCheck(history, kind, job, after, this::send);
         Consumer<String> beforeSend = name -> {
             unheard.hear();
@@ -374,7 +374,7 @@ public final class JobCall {
                 release.prepare(unheard);
             }
             if (calendar == null) {
-                var span = new Span(period, null, null);
+                var span = new PeriodSpan(period, null, null);
                 return nameCheck.confirm(settle(history, span, coordinator, beforeSend, code, release));
             }
             JobOutcome outcome = new CalendarCall(history, calendar.terms(after), sealed != null,
@@ -389,31 +389,31 @@ public final class JobCall {
         }
     }
 
-    static History historyOf(Leasehold client, Application application, DataSource named, String kind, String name) {
+    static JobStore historyOf(Leasehold client, Application application, DataSource named, String kind, String name) {
         DataSource source = named != null ? named : application.defaultDatabase();
         if (source == null) {
             throw new IllegalStateException("a job needs the database of its output: set database(dataSource) on the "
                     + "job or the client, or leasehold.database in Spring");
         }
-        return new History(client.backend, client.backend.jobTable(), application.transactionsOf(source),
+        return new JobStore(client.backend, client.backend.jobTable(), application.transactionsOf(source),
                 kind + "/" + name);
     }
 
-    private <E extends Exception> JobOutcome settle(History ofJob, Span span, Reporter reporter,
+    private <E extends Exception> JobOutcome settle(JobStore ofJob, PeriodSpan span, Reporter reporter,
             Consumer<String> beforeSend, Handler<JobPeriod, E> code, Release release) throws E {
-        Span own = span.in(columnZone());
-        var declared = new Declared(kind, own, columnZone() != null,
+        PeriodSpan own = span.in(columnZone());
+        var declared = new JobSpec(kind, own, columnZone() != null,
                 calendar == null ? Duration.ZERO : calendar.periods.delay, new Output(output, kept, own), allowsEmpty,
                 version, after, ready == null ? null : () -> ready.test(periodOf(span)),
                 () -> watches().keysOf(span, calendar.periods.following(span)),
-                new Coverage(exempt, source(), replica, () -> typesOf(span), () -> queriesOf(span)),
-                sealed == null ? null : Sealed.describe(output, sealed, currency), release);
-        var call = new Call(ofJob.of(ofJob.run() + "/" + span.name()), declared, reporter, client.stopping,
+                new TableProtectionCheck(exempt, source(), replica, () -> typesOf(span), () -> queriesOf(span)),
+                sealed == null ? null : SealedRows.describe(output, sealed, currency), release);
+        var call = new PeriodCall(ofJob.of(ofJob.run() + "/" + span.name()), declared, reporter, client.stopping,
                 client::holder, request -> start(span, request, beforeSend), run -> (RunAttempt) run.attempt);
         return call.execute(attempt -> code.handle(new JobPeriod(attempt)));
     }
 
-    private Run start(Span span, Call.StartRequest request, Consumer<String> beforeSend) {
+    private Run start(PeriodSpan span, PeriodCall.StartRequest request, Consumer<String> beforeSend) {
         RunBuilder run = client.run(kind, job + "/" + span.name()).waitUpTo(Duration.ofMinutes(1)).afresh(true)
                 .again(request.again()).resume(true).transactional(true).requireGuarded(true)
                 .ofJob(job, request.givesUp(), request.prefersFastDigests()).database(source());
@@ -438,11 +438,11 @@ public final class JobCall {
         return client.link().call(kind, "report", lease, report.put("holder", client.holder()), "reported");
     }
 
-    private LateChanges.Watches watches() {
-        return new LateChanges.Watches(source(), this::queriesOf);
+    private LateChangeCheck.Watches watches() {
+        return new LateChangeCheck.Watches(source(), this::queriesOf);
     }
 
-    private List<Query> queriesOf(Span span) {
+    private List<Query> queriesOf(PeriodSpan span) {
         return watches.stream().map(watch -> watch.apply(periodOf(span))).map(query -> calendar == null ? query
                 : new Query(query.sql(), Stream.of(query.parameters()).map(this::toParameter).toArray())).toList();
     }
@@ -450,7 +450,7 @@ public final class JobCall {
     /** PostgreSQL's driver cannot bind a ZonedDateTime, such as a period's start. */
     private Object toParameter(Object value) {
         Object plain = value instanceof ZonedDateTime time ? time.toOffsetDateTime() : value;
-        return columnZone() != null && Bounds.isInstant(plain)
+        return columnZone() != null && TimeZoneCheck.isInstant(plain)
                 ? new ColumnTime(Instant.from((TemporalAccessor) plain).atZone(columnZone())) : plain;
     }
 
@@ -458,7 +458,7 @@ public final class JobCall {
         return calendar == null ? null : calendar.columnZone;
     }
 
-    private Set<String> typesOf(Span span) {
+    private Set<String> typesOf(PeriodSpan span) {
         Set<String> types = new HashSet<>();
         reads.forEach(resources -> resources.apply(periodOf(span)).forEach(one -> types.add(one.split("/", 2)[0])));
         return types;
@@ -468,8 +468,8 @@ public final class JobCall {
         return database != null ? database : application.defaultDatabase();
     }
 
-    private CalendarPeriod periodOf(Span span) {
-        Span own = span.in(columnZone());
+    private CalendarPeriod periodOf(PeriodSpan span) {
+        PeriodSpan own = span.in(columnZone());
         return new CalendarPeriod(own.name(), own.start(), own.end());
     }
 

@@ -9,8 +9,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
 import leasehold.annotation.Nullable;
-import leasehold.internal.job.Chunks;
-import leasehold.internal.job.Period;
+import leasehold.internal.job.chunks.ChunkLoop;
+import leasehold.internal.job.period.PeriodWork;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 
@@ -46,9 +46,9 @@ public final class JobPeriod {
     private static final String MAIN = "main";
     private static final int PARTS = 1000;
 
-    private final Period attempt;
+    private final PeriodWork attempt;
 
-    JobPeriod(Period attempt) {
+    JobPeriod(PeriodWork attempt) {
         this.attempt = attempt;
     }
 
@@ -73,7 +73,7 @@ public final class JobPeriod {
 
     /** The connection of the chunk or check that this thread is in. Do not commit or close it. */
     public Connection connection() {
-        return Chunks.lendConnection();
+        return ChunkLoop.lendConnection();
     }
 
     /**

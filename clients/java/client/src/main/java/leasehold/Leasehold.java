@@ -16,7 +16,7 @@ import leasehold.internal.backend.Backend;
 import leasehold.internal.backend.KafkaBackend;
 import leasehold.internal.basis.PinKeeper;
 import leasehold.internal.job.Application;
-import leasehold.internal.job.Stopping;
+import leasehold.internal.job.chunks.Shutdown;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Payloads;
@@ -109,7 +109,7 @@ public final class Leasehold implements AutoCloseable {
 
     final List<Worker> workers = new CopyOnWriteArrayList<>();
     final Map<Object, PinKeeper> pinKeepers = new ConcurrentHashMap<>();
-    final Stopping stopping = new Stopping();
+    final Shutdown stopping = new Shutdown();
     final Clock clock;
     final DataSource database;
     final Application application;
@@ -239,7 +239,7 @@ public final class Leasehold implements AutoCloseable {
         try {
             stopJobs(Duration.ZERO);
             workers.forEach(Worker::close);
-            stopJobs(Stopping.PATIENCE);
+            stopJobs(Shutdown.PATIENCE);
         } finally {
             disconnect();
             backend.close();

@@ -9,7 +9,7 @@ import java.util.List;
 import leasehold.annotation.Nullable;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Wire;
-import leasehold.internal.money.Returns;
+import leasehold.internal.money.ReturnRegistration;
 import leasehold.internal.text.Say;
 
 /**
@@ -122,7 +122,7 @@ public final class Outbox {
     public void recordReturn(Connection connection, @Nullable String reference, String receipt, @Nullable String reason)
             throws SQLException {
         check(connection, List.of());
-        new Returns(this, client.backend.transferTables()).record(connection, reference, receipt, reason);
+        new ReturnRegistration(this, client.backend.transferTables()).record(connection, reference, receipt, reason);
     }
 
     public void recordReturn(@Nullable String reference, String receipt, @Nullable String reason) {

@@ -11,7 +11,7 @@ import leasehold.annotation.Nullable;
 import leasehold.internal.job.Application;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import leasehold.internal.money.Sending;
+import leasehold.internal.money.TransferAttempt;
 import leasehold.internal.money.TransferState;
 import leasehold.internal.text.Say;
 
@@ -163,13 +163,13 @@ public final class Sender implements Handler<Item, Exception> {
                 : job != null && job.database() != null ? job.database() : client.database;
         var history = JobCall.historyOf(client, job != null ? job.application() : client.application, source, names[0],
                 names[1] + "/" + names[2]);
-        var options = new Sending.Options(own.send, own.find, own.hold, own.recorder, own.returned, own.keysLastS,
+        var options = new TransferAttempt.Options(own.send, own.find, own.hold, own.recorder, own.returned, own.keysLastS,
                 own.payee);
         item.transferReport = null;
-        end(item, new Sending(item, history, client.backend.transferTables(), options).run());
+        end(item, new TransferAttempt(item, history, client.backend.transferTables(), options).run());
     }
 
-    private static void end(Item item, Sending.End end) {
+    private static void end(Item item, TransferAttempt.End end) {
         item.transferReport = end.report();
         if (end.delayS() > 0) { // it uses no attempt, so no transfer dies of an outage
             Link.LOG.warn("{} is put off: {}", item, end.reason());

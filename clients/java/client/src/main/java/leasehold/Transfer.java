@@ -2,7 +2,7 @@ package leasehold;
 
 import java.math.BigDecimal;
 import leasehold.annotation.Nullable;
-import leasehold.internal.money.Names;
+import leasehold.internal.money.TransferNames;
 
 /**
  * What a {@link Sender} asks the bank for.
@@ -14,6 +14,6 @@ import leasehold.internal.money.Names;
 public record Transfer(String reference, String period, String payee, BigDecimal amount, String key) {
     /** As it was sealed, or null if the seal names no currency. It follows the payee in the reference. */
     public @Nullable String currency() {
-        return Names.currencyIn(reference, payee);
+        return TransferNames.currencyIn(reference, payee);
     }
 }

@@ -10,8 +10,8 @@ import leasehold.Comparison.Difference;
 import leasehold.Input.Change;
 import leasehold.Play.Place;
 import leasehold.Snapshot.Column;
-import leasehold.internal.job.Coverage;
-import leasehold.internal.job.Outline;
+import leasehold.internal.job.checks.TableProtectionCheck;
+import leasehold.internal.job.spec.JobOutline;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 import leasehold.internal.text.Say;
@@ -60,7 +60,7 @@ final class Edits {
     }
 
     /** The play is the first undisturbed one, and has left the tables {@code after}. Returns its doubts. */
-    List<String> rehearse(Play first, Snapshot after, Outline job, List<Place> places) throws Exception {
+    List<String> rehearse(Play first, Snapshot after, JobOutline job, List<Place> places) throws Exception {
         List<Input> inputs = findInputs(first.beginnings.get(0), after, job);
         unedited = after.only(written);
         for (Input input : inputs) {
@@ -83,10 +83,10 @@ final class Edits {
     }
 
     /** A child that the amounts depend on is taken for guarded. One that is only loaded is easily overlooked. */
-    private void doubtRead(String table, boolean isNamedByChunks, Outline job) {
+    private void doubtRead(String table, boolean isNamedByChunks, JobOutline job) {
         String bare = Snapshot.bare(table);
         boolean isFollowed = followed.stream().anyMatch(input -> input.table().equals(table));
-        boolean isRead = isNamedByChunks && Outline.isUsers(bare) && !job.exempt().contains(bare)
+        boolean isRead = isNamedByChunks && JobOutline.isUsers(bare) && !job.exempt().contains(bare)
                 && !job.output().contains(bare) && written.stream().noneMatch(column -> column.startsWith(table + "."));
         boolean isGuarded = protection.named().contains(table)
                 && (isFollowed || !protection.children().contains(table));
@@ -99,7 +99,7 @@ final class Edits {
     }
 
     /** Also finds the columns that are written. */
-    private List<Input> findInputs(Snapshot before, Snapshot after, Outline job) {
+    private List<Input> findInputs(Snapshot before, Snapshot after, JobOutline job) {
         List<Input> inputs = new ArrayList<>();
         after.tables().forEach((table, contents) -> {
             String bare = Snapshot.bare(table);
@@ -169,7 +169,7 @@ final class Edits {
 
     /** A field that outlives every run hides each edit. An unprotected table may be one that never changes. */
     private void refuseKept(String query) {
-        Set<String> words = Coverage.wordsOf(query);
+        Set<String> words = TableProtectionCheck.wordsOf(query);
         for (Input input : unfollowed) {
             if (words.contains(Snapshot.bare(input.table()))
                     && (words.contains(input.column().name()) || query.replace("(*)", "").contains("*"))) {

@@ -26,10 +26,10 @@ import java.util.function.Supplier;
 import leasehold.internal.backend.Backend;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.OutboxTable;
-import leasehold.internal.job.ChunkEnd;
-import leasehold.internal.job.Outline;
-import leasehold.internal.job.Table;
-import leasehold.internal.job.Transactions;
+import leasehold.internal.job.spec.JobOutline;
+import leasehold.internal.job.store.ChunkEnd;
+import leasehold.internal.job.store.JobTable;
+import leasehold.internal.job.store.Transactions;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Pass;
 import leasehold.internal.link.Wire;
@@ -172,7 +172,7 @@ final class InProcess implements Backend {
     }
 
     @Override
-    public Table jobTable() {
+    public JobTable jobTable() {
         return jobs;
     }
 
@@ -188,7 +188,7 @@ final class InProcess implements Backend {
     }
 
     @Override
-    public void beforeFirstChunk(String run, Transactions database, Outline outline) {
+    public void beforeFirstChunk(String run, Transactions database, JobOutline outline) {
         Optional.ofNullable(play).ifPresent(one -> one.begin(run, database, outline));
     }
 

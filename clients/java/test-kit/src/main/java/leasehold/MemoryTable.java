@@ -9,16 +9,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import leasehold.internal.job.Row;
-import leasehold.internal.job.State;
-import leasehold.internal.job.Table;
+import leasehold.internal.job.store.JobRow;
+import leasehold.internal.job.store.JobTable;
+import leasehold.internal.job.store.RowState;
 
 /** Takes the place of leasehold_job, so that a test's database needs no table and keeps nothing. */
-final class MemoryTable extends Table {
-    private final Map<String, Map<String, Row>> runs = new HashMap<>();
+final class MemoryTable extends JobTable {
+    private final Map<String, Map<String, JobRow>> runs = new HashMap<>();
     private final ThreadLocal<Deque<Runnable>> undos = ThreadLocal.withInitial(ArrayDeque::new);
     /** The rows by which chunks would show a tear, with the thread whose open transaction has them. */
-    private final Map<Row, Thread> marks = new IdentityHashMap<>();
+    private final Map<JobRow, Thread> marks = new IdentityHashMap<>();
 
     synchronized void clear() {
         runs.clear();
@@ -31,58 +31,58 @@ final class MemoryTable extends Table {
 
     /** As {@code leasectl start-over --discard}. */
     synchronized void spoil(String run) {
-        rowsOf(run).computeIfPresent("", (key, row) -> new Row(row.fence(), row.commits() + 1,
-                State.Whole.MUST_START_OVER.stored(), row.position(), row.basis(), row.fences()));
+        rowsOf(run).computeIfPresent("", (key, row) -> new JobRow(row.fence(), row.commits() + 1,
+                RowState.Period.MUST_START_OVER.stored(), row.position(), row.basis(), row.fences()));
     }
 
     @Override
-    public synchronized Map<String, Row> read(Connection connection, String run) {
-        Map<String, Row> rows = new TreeMap<>(rowsOf(run));
+    public synchronized Map<String, JobRow> read(Connection connection, String run) {
+        Map<String, JobRow> rows = new TreeMap<>(rowsOf(run));
         rows.values().removeIf(marks::containsKey);
         return rows;
     }
 
     @Override
-    public synchronized Map<String, Row> readPeriods(Connection connection, List<String> wanted) {
-        Map<String, Row> rows = new TreeMap<>();
+    public synchronized Map<String, JobRow> readPeriods(Connection connection, List<String> wanted) {
+        Map<String, JobRow> rows = new TreeMap<>();
         wanted.forEach(run -> rows.compute(run, (key, none) -> rowsOf(run).get("")));
         return rows;
     }
 
     @Override
-    public synchronized Map<String, Row> readStates(Connection connection, String prefix) {
+    public synchronized Map<String, JobRow> readStates(Connection connection, String prefix) {
         return withoutPrefix(prefix, readPeriods(connection, List.copyOf(runs.keySet())));
     }
 
     @Override
-    public synchronized Map<String, Row> readFinished(Connection connection, String prefix) {
-        Map<String, Row> rows = readStates(connection, prefix);
-        rows.values().removeIf(row -> !row.is(State.Whole.FINISHED));
+    public synchronized Map<String, JobRow> readFinished(Connection connection, String prefix) {
+        Map<String, JobRow> rows = readStates(connection, prefix);
+        rows.values().removeIf(row -> !row.is(RowState.Period.FINISHED));
         return rows;
     }
 
     @Override
-    public synchronized Map<String, Row> readCalendars(Connection connection) {
-        Map<String, Row> rows = readStates(connection, "");
-        rows.values().removeIf(row -> !row.is(State.CALENDAR));
+    public synchronized Map<String, JobRow> readCalendars(Connection connection) {
+        Map<String, JobRow> rows = readStates(connection, "");
+        rows.values().removeIf(row -> !row.is(RowState.CALENDAR));
         return rows;
     }
 
     @Override
     public synchronized long readHighestFence(Connection connection) {
-        return readStates(connection, "").values().stream().mapToLong(Row::fence).max().orElse(0);
+        return readStates(connection, "").values().stream().mapToLong(JobRow::fence).max().orElse(0);
     }
 
     @Override
-    public synchronized void insert(Connection connection, String run, String part, Row row) {
-        if (row.is(State.Part.TORN)) {
+    public synchronized void insert(Connection connection, String run, String part, JobRow row) {
+        if (row.is(RowState.Part.TORN)) {
             marks.put(row, Thread.currentThread());
         }
         put(run, part, row);
     }
 
     @Override
-    public synchronized boolean replace(Connection connection, String run, String part, Row last, Row next) {
+    public synchronized boolean replace(Connection connection, String run, String part, JobRow last, JobRow next) {
         return last.equals(rowsOf(run).get(part)) && put(run, part, next);
     }
 
@@ -93,9 +93,9 @@ final class MemoryTable extends Table {
 
     @Override
     public synchronized boolean raiseFence(Connection connection, String run, String part, long fence) {
-        Row row = rowsOf(run).get(part);
+        JobRow row = rowsOf(run).get(part);
         return row != null && row.fence() < fence && put(run, part,
-                new Row(fence, row.commits(), row.state(), row.position(), row.basis(), row.fences()));
+                new JobRow(fence, row.commits(), row.state(), row.position(), row.basis(), row.fences()));
     }
 
     @Override
@@ -130,14 +130,14 @@ final class MemoryTable extends Table {
         marks.values().removeIf(Thread.currentThread()::equals);
     }
 
-    private boolean put(String run, String part, Row row) {
-        Row before = rowsOf(run).get(part);
+    private boolean put(String run, String part, JobRow row) {
+        JobRow before = rowsOf(run).get(part);
         undos.get().push(() -> rowsOf(run).compute(part, (key, now) -> before));
         rowsOf(run).compute(part, (key, now) -> row);
         return true;
     }
 
-    private Map<String, Row> rowsOf(String run) {
+    private Map<String, JobRow> rowsOf(String run) {
         return runs.computeIfAbsent(run, key -> new HashMap<>());
     }
 }

@@ -11,7 +11,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
-import leasehold.internal.money.Notice;
+import leasehold.internal.money.ReturnNotice;
 import leasehold.internal.money.TransferRow;
 import leasehold.internal.money.TransferState;
 import leasehold.internal.money.TransferTables;
@@ -24,7 +24,7 @@ final class MemoryTransfers extends TransferTables {
     private final Map<String, Map<String, NavigableMap<String, String>>> copies = new HashMap<>();
     private final Map<String, NavigableMap<String, TransferRow>> records = new HashMap<>();
     /** By the transfer's name. */
-    private final Map<String, List<Notice>> notices = new HashMap<>();
+    private final Map<String, List<ReturnNotice>> notices = new HashMap<>();
 
     MemoryTransfers(InProcess backend, MemoryTable jobs) {
         this.backend = backend;
@@ -111,7 +111,7 @@ final class MemoryTransfers extends TransferTables {
     }
 
     @Override
-    public synchronized List<Notice> readNotices(Connection connection, String run, String payee) {
+    public synchronized List<ReturnNotice> readNotices(Connection connection, String run, String payee) {
         return notices.getOrDefault(run + "/" + payee, List.of());
     }
 
@@ -131,8 +131,8 @@ final class MemoryTransfers extends TransferTables {
 
     /** The transaction is the application's, and not a job's. */
     @Override
-    public synchronized void addNotice(Connection connection, String run, String payee, Notice notice) {
-        List<Notice> own = notices.computeIfAbsent(run + "/" + payee, any -> new CopyOnWriteArrayList<>());
+    public synchronized void addNotice(Connection connection, String run, String payee, ReturnNotice notice) {
+        List<ReturnNotice> own = notices.computeIfAbsent(run + "/" + payee, any -> new CopyOnWriteArrayList<>());
         own.add(notice);
         backend.transactions.afterCompletion(hasCommitted -> own.removeIf(one -> one == notice && !hasCommitted));
     }

@@ -10,9 +10,9 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
-import leasehold.internal.job.ChunkEnd;
-import leasehold.internal.job.Outline;
-import leasehold.internal.job.Transactions;
+import leasehold.internal.job.spec.JobOutline;
+import leasehold.internal.job.store.ChunkEnd;
+import leasehold.internal.job.store.Transactions;
 
 /** One pass of a rehearsal: it counts the job's chunks, and crashes it at one of them. Thread-safe. */
 final class Play {
@@ -32,7 +32,7 @@ final class Play {
     private static final Pattern SOURCE = Pattern.compile("(?i)\\b(?:from|join)[\\s(]+([\\p{L}\\p{N}_$.\"`]+)");
 
     /** Of each run, in the order in which they began. */
-    final Map<String, Outline> outlines = new LinkedHashMap<>();
+    final Map<String, JobOutline> outlines = new LinkedHashMap<>();
     /** Without their values. */
     final Set<String> queries = ConcurrentHashMap.newKeySet();
     /** The tables that the chunks of the first run have read. */
@@ -89,7 +89,7 @@ final class Play {
         return finished;
     }
 
-    synchronized void begin(String run, Transactions database, Outline outline) {
+    synchronized void begin(String run, Transactions database, JobOutline outline) {
         runs.add(run);
         uncommittedReads.clear();
         outlines.put(run, outline);

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Collectors;
-import leasehold.internal.job.Outline;
+import leasehold.internal.job.spec.JobOutline;
 
 /**
  * What guards and watches cover in production. A test's database seldom has the guards, so this may be a guess.
@@ -17,7 +17,7 @@ import leasehold.internal.job.Outline;
  */
 record Protection(Set<String> named, Set<String> children, Set<String> alike, boolean isCertain) {
     /** @param guarded as the test has named them, or null */
-    static Protection of(Outline job, Snapshot snapshot, Snapshot.Reader database, Set<String> guarded) {
+    static Protection of(JobOutline job, Snapshot snapshot, Snapshot.Reader database, Set<String> guarded) {
         Set<String> named = among(snapshot, job.watchedTables());
         if (guarded != null) {
             for (String table : guarded) {
@@ -47,7 +47,7 @@ record Protection(Set<String> named, Set<String> children, Set<String> alike, bo
     }
 
     /** Returns what it has added. */
-    private static Set<String> addAlike(Set<String> named, Outline job, Snapshot snapshot) {
+    private static Set<String> addAlike(Set<String> named, JobOutline job, Snapshot snapshot) {
         Set<String> alike = among(snapshot, job.watchedWords());
         alike.removeAll(named);
         named.addAll(alike);

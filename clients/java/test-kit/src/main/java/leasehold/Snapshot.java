@@ -18,8 +18,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
-import leasehold.internal.job.Outline;
-import leasehold.internal.job.Transactions;
+import leasehold.internal.job.spec.JobOutline;
+import leasehold.internal.job.store.Transactions;
 
 /** The contents of an application's tables, by their names in lower case. */
 record Snapshot(Map<String, Contents> tables) {
@@ -86,7 +86,7 @@ record Snapshot(Map<String, Contents> tables) {
         Set<String> findGuarded(String type) {
             Set<String> guarded = new HashSet<>();
             try {
-                database.run(null, open -> guarded.addAll(Outline.findGuarded(open.connection(), type)), false);
+                database.run(null, open -> guarded.addAll(JobOutline.findGuarded(open.connection(), type)), false);
             } catch (Exception hasNoGuards) {
                 return Set.of();
             }
@@ -154,7 +154,7 @@ record Snapshot(Map<String, Contents> tables) {
     }
 
     /** Without the rows that a discard has marked as deleted, and their children. The job saw that none is output. */
-    Snapshot withoutRetired(Outline job, Snapshot reset, Snapshot crashed, Snapshot discarded) {
+    Snapshot withoutRetired(JobOutline job, Snapshot reset, Snapshot crashed, Snapshot discarded) {
         Map<String, Contents> kept = new TreeMap<>(tables);
         boolean hasRetired = false;
         for (String declared : job.output()) {

@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.backend.Backend;
 import leasehold.internal.jdbc.Dialect;
-import leasehold.internal.job.Table;
+import leasehold.internal.job.store.JobTable;
 import leasehold.internal.link.Link;
 import leasehold.internal.money.RedoDoubts;
 import leasehold.internal.money.ReleasedTables;
@@ -202,7 +202,7 @@ final class Payroll implements AutoCloseable {
     }
 
     private Backend withRealTables() {
-        Map<String, Object> tables = Map.of("jobTable", new Table(), "transferTables", new TransferTables(),
+        Map<String, Object> tables = Map.of("jobTable", new JobTable(), "transferTables", new TransferTables(),
                 "releasedTables", new ReleasedTables(), "redoCheck", new RedoDoubts(new ReleasedTables()));
         return (Backend) Proxy.newProxyInstance(Backend.class.getClassLoader(), new Class<?>[] {Backend.class},
                 (self, method, arguments) -> {

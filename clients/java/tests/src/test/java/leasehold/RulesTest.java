@@ -43,13 +43,13 @@ import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.jdbc.Sources;
 import leasehold.internal.jdbc.StatementType;
 import leasehold.internal.jdbc.Targets;
-import leasehold.internal.job.Calendar;
-import leasehold.internal.job.Decision;
-import leasehold.internal.job.Entry;
-import leasehold.internal.job.Failure;
-import leasehold.internal.job.Following;
-import leasehold.internal.job.Span;
-import leasehold.internal.job.Table;
+import leasehold.internal.job.InheritedCalendar;
+import leasehold.internal.job.calendar.Calendar;
+import leasehold.internal.job.calendar.PeriodSpan;
+import leasehold.internal.job.output.OutputEntry;
+import leasehold.internal.job.rules.FailureDecision;
+import leasehold.internal.job.rules.PeriodDecision;
+import leasehold.internal.job.store.JobTable;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Epochs;
 import leasehold.internal.link.Lookahead;
@@ -150,7 +150,7 @@ class RulesTest {
     @TestFactory
     Stream<DynamicTest> periods() {
         return each("periods", 4, row -> {
-            Decision found = decide(row.get(0), words(row.get(1)));
+            PeriodDecision found = decide(row.get(0), words(row.get(1)));
             assertEquals(row.subList(2, 4),
                     List.of(wordOf(found.action()), wordOf(found.cause()).replace("none", "-")));
         });
@@ -159,8 +159,8 @@ class RulesTest {
     @TestFactory
     Stream<DynamicTest> failures() {
         return each("failures", 4, row -> {
-            Failure found = Failure.of(
-                    Set.copyOf(map(words(row.get(0)), word -> Failure.Fact.valueOf(constant(word)))));
+            FailureDecision found = FailureDecision.of(
+                    Set.copyOf(map(words(row.get(0)), word -> FailureDecision.Fact.valueOf(constant(word)))));
             assertEquals(row.subList(1, 4),
                     List.of(wordOf(found.mark()), wordOf(found.ending()), Objects.toString(found.code(), "-")));
         });
@@ -180,7 +180,7 @@ class RulesTest {
             if (!row.get(1).equals("old")) {
                 own.putObject("terms").put("first", row.get(1));
             }
-            assertEquals(row.get(2).equals("refused") ? null : row.get(2), Following.firstOf(
+            assertEquals(row.get(2).equals("refused") ? null : row.get(2), InheritedCalendar.firstOf(
                     row.get(0).equals("-") ? null : row.get(0), row.get(1).equals("none") ? null : own, "2026-01"));
         });
     }
@@ -254,7 +254,7 @@ class RulesTest {
         for (String server : SERVERS) {
             String file = "coordinator/cli/appdb/queries/job_table" + (server.equals("mysql") ? "_mysql" : "") + ".sql";
             assertEquals(words(Files.readString(RuleTables.ROOT.resolve(file)).replaceAll("--.*", "")),
-                    words(Table.definition(Dialect.valueOf(constant(server)))));
+                    words(JobTable.definition(Dialect.valueOf(constant(server)))));
         }
     }
 
@@ -267,16 +267,16 @@ class RulesTest {
         return cell.startsWith("refused ");
     }
 
-    private static Decision decide(String moment, List<String> words) {
-        Set<Decision.Fact> facts = Set.copyOf(map(words, word -> Decision.Fact.valueOf(constant(word))));
-        return moment.equals("begin") ? Decision.atBeginning(facts) : Decision.atEnd(facts);
+    private static PeriodDecision decide(String moment, List<String> words) {
+        Set<PeriodDecision.Fact> facts = Set.copyOf(map(words, word -> PeriodDecision.Fact.valueOf(constant(word))));
+        return moment.equals("begin") ? PeriodDecision.atBeginning(facts) : PeriodDecision.atEnd(facts);
     }
 
     /** The last entry's table, condition and parameters. */
     private static Object select(String job, List<String> entries) {
-        Entry.check(entries, List.of(), !job.equals("none"), job.equals("calendar"));
-        Entry entry = Entry.parse(entries, "\"").get(entries.size() - 1);
-        Span june = new Calendar(Calendar.Unit.MONTH, "2026-06", "Asia/Seoul", Duration.ZERO).period(0);
+        OutputEntry.check(entries, List.of(), !job.equals("none"), job.equals("calendar"));
+        OutputEntry entry = OutputEntry.parse(entries, "\"").get(entries.size() - 1);
+        PeriodSpan june = new Calendar(Calendar.Unit.MONTH, "2026-06", "Asia/Seoul", Duration.ZERO).period(0);
         return List.of(entry.table(), entry.condition().replace("\n", ""),
                 map(entry.parameters(june.in(job.equals("calendar") ? ZoneOffset.UTC : null)),
                         one -> (one instanceof ColumnTime time ? time.time().toLocalDateTime() : one).toString()));

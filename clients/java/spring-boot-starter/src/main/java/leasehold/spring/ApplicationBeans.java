@@ -6,7 +6,7 @@ import javax.sql.DataSource;
 import leasehold.Run;
 import leasehold.RunBuilder;
 import leasehold.internal.job.Application;
-import leasehold.internal.job.Transactions;
+import leasehold.internal.job.store.Transactions;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.transaction.PlatformTransactionManager;
 

@@ -8,7 +8,7 @@ import leasehold.Lease;
 import leasehold.NotCommittedException;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.jdbc.ReadOnly;
-import leasehold.internal.job.Transactions;
+import leasehold.internal.job.store.Transactions;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.orm.jpa.EntityManagerFactoryInfo;
 import org.springframework.transaction.PlatformTransactionManager;

@@ -12,8 +12,8 @@ import leasehold.JobCall;
 import leasehold.Leasehold;
 import leasehold.internal.basis.Query;
 import leasehold.internal.job.Application;
-import leasehold.internal.job.Entry;
-import leasehold.internal.job.Sealed;
+import leasehold.internal.job.output.OutputEntry;
+import leasehold.internal.job.seal.SealedRows;
 import leasehold.internal.link.Wire;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -53,10 +53,10 @@ final class JobAttributes {
                     calendar.requireNear(Instant.now());
                 }
             }
-            Entry.check(resolve(job.output()), resolve(job.keep()), hasCalendar(),
+            OutputEntry.check(resolve(job.output()), resolve(job.keep()), hasCalendar(),
                     !beans.resolveEmbeddedValue(job.columnZone()).isEmpty());
             Wire.checkRange("the number of seals", job.seal().length, 0, 1);
-            Stream.of(job.seal()).forEach(seal -> Sealed.describe(resolve(job.output()), columnsOf(seal), null));
+            Stream.of(job.seal()).forEach(seal -> SealedRows.describe(resolve(job.output()), columnsOf(seal), null));
             Wire.checkRange("version", job.version(), 0, Integer.MAX_VALUE);
             if (!job.ready().isEmpty() && !isExpression(job.ready())) {
                 toBoolean(beans.resolveEmbeddedValue(job.ready()));

@@ -14,7 +14,7 @@ import leasehold.Leasehold;
 import leasehold.Permit;
 import leasehold.Transaction;
 import leasehold.Transaction.Outcome;
-import leasehold.internal.job.Period;
+import leasehold.internal.job.period.PeriodWork;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.ProxyMethodInvocation;
@@ -137,7 +137,7 @@ final class Jobs {
         if (execution.get(PERMITS + execution.id(), String.class) == null) {
             execution.put(PERMITS + execution.id(), JSON.writeValueAsString(
                     holders.stream().map(one -> Transaction.permitOf(one.lease)).filter(Permit::hasPin).toList()));
-            holders.stream().map(one -> Period.of(one.lease)).filter(Objects::nonNull).findFirst().ifPresent(period -> {
+            holders.stream().map(one -> PeriodWork.of(one.lease)).filter(Objects::nonNull).findFirst().ifPresent(period -> {
                 execution.put(OF_PERIOD, true);
                 DeadExecutions.succeed(execution, period.run(), repository, beans);
             });
@@ -167,7 +167,7 @@ final class Jobs {
         String name = "instance " + execution.instanceId() + " of the job " + execution.jobName();
         var work = Transaction.ofJob(lease, name);
         add(execution, lease, () -> {
-            Period period = Period.of(lease);
+            PeriodWork period = PeriodWork.of(lease);
             if (period != null) {
                 period.batch().end(execution.jobName(), execution.failure(), execution.failedSteps(),
                         execution.hasFailedPartition(), execution.skips());

@@ -9,9 +9,9 @@ import java.util.stream.Stream;
 import leasehold.Lease;
 import leasehold.LeaseException;
 import leasehold.NotCommittedException;
-import leasehold.internal.job.BatchStep;
-import leasehold.internal.job.Items;
-import leasehold.internal.job.Period;
+import leasehold.internal.job.batch.BatchPosition;
+import leasehold.internal.job.batch.BatchStep;
+import leasehold.internal.job.period.PeriodWork;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionStatus;
 import org.springframework.transaction.support.AbstractTransactionStatus;
@@ -28,7 +28,7 @@ final class StepOutput implements TransactionSynchronization {
     /** The outermost one. A transaction inside it, such as that of an audit row, is not output. */
     private static final ThreadLocal<StepOutput> OPEN = new ThreadLocal<>();
 
-    private final Period period;
+    private final PeriodWork period;
     private final TransactionExecution execution;
     private final String step = Execution.stepName();
     private final Execution.Counts before = Execution.countsOfStep();
@@ -36,7 +36,7 @@ final class StepOutput implements TransactionSynchronization {
     /** Why its buffered writes could not be sent, or null. */
     private RuntimeException unflushed;
 
-    private StepOutput(Period period, TransactionExecution execution, Connection connection) {
+    private StepOutput(PeriodWork period, TransactionExecution execution, Connection connection) {
         this.period = period;
         this.execution = execution;
         try {
@@ -48,7 +48,7 @@ final class StepOutput implements TransactionSynchronization {
 
     /** Batch's own restart would skip steps and items by its own tables, so each attempt is a new instance. */
     static void beforeLaunch(Object[] arguments) {
-        Period period = periodOf(SpringTransactions.leases());
+        PeriodWork period = periodOf(SpringTransactions.leases());
         if (period != null) {
             if (Stream.of(arguments).noneMatch(one -> one != null
                     && Objects.equals(Execution.parameter(one, FENCE), period.run().fence()))) {
@@ -63,7 +63,7 @@ final class StepOutput implements TransactionSynchronization {
 
     /** Called when a transaction has begun. */
     static void follow(TransactionExecution execution) {
-        Period period = periodOf(Jobs.leasesOfStep());
+        PeriodWork period = periodOf(Jobs.leasesOfStep());
         if (period != null && period.isHalted()) {
             Execution.stopStep();
         }
@@ -77,7 +77,7 @@ final class StepOutput implements TransactionSynchronization {
     /** Called before the job repository saves a step, in a chunk's transaction or after the last. */
     static void beforeSaving(Object step) throws SQLException {
         StepOutput output = OPEN.get();
-        Period period = periodOf(Jobs.leasesOfStep());
+        PeriodWork period = periodOf(Jobs.leasesOfStep());
         if (output != null) {
             output.endWork();
         } else if (period != null && Execution.isOwnCompletedStep(step)) {
@@ -93,7 +93,7 @@ final class StepOutput implements TransactionSynchronization {
                     ? "a LeasedWriter needs a step whose job was launched in a @LeasedJob method"
                     : "a LeasedWriter needs its step to have the transaction manager of the job's database");
         }
-        Items.Chunk position = output.chunk.items();
+        BatchPosition.Chunk position = output.chunk.items();
         List<T> fresh = position.select(items, keyOf);
         Runnable count = position.count(fresh, keyOf);
         if (!fresh.isEmpty()) {
@@ -175,7 +175,7 @@ final class StepOutput implements TransactionSynchronization {
         }
     }
 
-    private static Period periodOf(List<Lease> leases) {
-        return leases.stream().map(Period::of).filter(Objects::nonNull).reduce((outer, inner) -> inner).orElse(null);
+    private static PeriodWork periodOf(List<Lease> leases) {
+        return leases.stream().map(PeriodWork::of).filter(Objects::nonNull).reduce((outer, inner) -> inner).orElse(null);
     }
 }

@@ -4,6 +4,8 @@ import java.sql.Connection;
 import javax.sql.DataSource;
 import leasehold.Run;
 import leasehold.RunBuilder;
+import leasehold.internal.job.store.JdbcTransactions;
+import leasehold.internal.job.store.Transactions;
 
 /** What a framework knows about the application. The defaults are those of plain JDBC. */
 public interface Application {

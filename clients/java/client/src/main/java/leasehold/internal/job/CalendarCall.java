@@ -14,6 +14,12 @@ import java.util.function.Supplier;
 import leasehold.JobOutcome;
 import leasehold.LeaseException;
 import leasehold.internal.basis.Digests;
+import leasehold.internal.job.calendar.Calendar;
+import leasehold.internal.job.calendar.PeriodSpan;
+import leasehold.internal.job.checks.Reporter;
+import leasehold.internal.job.store.JobRow;
+import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.RowState;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 import leasehold.internal.text.Say;
@@ -29,19 +35,19 @@ public final class CalendarCall implements Reporter {
     public record Terms(Calendar calendar, Duration lateAfter, Integer catchUp, String after) {}
 
     public interface Settler<E extends Exception> {
-        JobOutcome settle(Span period, Reporter reporter) throws E;
+        JobOutcome settle(PeriodSpan period, Reporter reporter) throws E;
     }
 
     private static final Set<String> CLOSING_CODES = Set.of("paid_elsewhere", "abandoned");
     private static final Duration REMINDER = Duration.ofDays(1);
 
-    private final History history;
+    private final JobStore history;
     private final Terms terms;
     private final Calendar calendar;
     private final Supplier<Instant> clock;
     private final Reporter coordinator;
     /** The period's row of each name in the record, with nothing but its state. */
-    private final Map<String, Row> recorded = new TreeMap<>();
+    private final Map<String, JobRow> recorded = new TreeMap<>();
     /** Whether its row has its terms, for a release that names no calendar. */
     private final boolean storesTerms;
     private CalendarRow jobRow;
@@ -50,7 +56,7 @@ public final class CalendarCall implements Reporter {
     private JsonNode lastAnswer = Wire.object();
 
     /** The history is that of {@code kind/job}. */
-    public CalendarCall(History history, Terms terms, boolean isSealed, Supplier<Instant> clock, Reporter coordinator) {
+    public CalendarCall(JobStore history, Terms terms, boolean isSealed, Supplier<Instant> clock, Reporter coordinator) {
         storesTerms = isSealed || terms.after != null;
         this.history = history;
         this.terms = terms;
@@ -59,19 +65,19 @@ public final class CalendarCall implements Reporter {
         calendar = terms.calendar;
     }
 
-    public <E extends Exception> JobOutcome execute(Settler<E> settler, LateChanges.Watches watches) throws E {
+    public <E extends Exception> JobOutcome execute(Settler<E> settler, LateChangeCheck.Watches watches) throws E {
         calendar.requireNear(clock.get());
-        Map<String, Row> own = history.readOrCreate();
-        jobRow = new CalendarRow(history, own == null ? null : own.get(History.PERIOD));
+        Map<String, JobRow> own = history.readOrCreate();
+        jobRow = new CalendarRow(history, own == null ? null : own.get(JobStore.PERIOD));
         history.transact(null, open -> recorded.putAll(history.table().readStates(open.connection(), prefix())));
         refuseLeftover();
         refuseOtherNames();
         accept();
-        if (storesTerms && !jobRow.has("terms", Following.describe(terms))) {
+        if (storesTerms && !jobRow.has("terms", InheritedCalendar.describe(terms))) {
             jobRow.change(this::putTerms);
         }
         JobOutcome outcome = JobOutcome.ALREADY_FINISHED;
-        for (List<Span> owed = findOwed(); !owed.isEmpty(); owed = findOwed()) {
+        for (List<PeriodSpan> owed = findOwed(); !owed.isEmpty(); owed = findOwed()) {
             JobOutcome ofOldest = settleOldest(owed, settler);
             if (ofOldest != JobOutcome.FINISHED && ofOldest != JobOutcome.ALREADY_FINISHED) {
                 if (ofOldest == JobOutcome.NOT_READY) {
@@ -103,19 +109,19 @@ public final class CalendarCall implements Reporter {
     }
 
     /** A period that an operator has closed counts as finished before. */
-    private <E extends Exception> JobOutcome settleOldest(List<Span> owed, Settler<E> settler) throws E {
+    private <E extends Exception> JobOutcome settleOldest(List<PeriodSpan> owed, Settler<E> settler) throws E {
         String name = owed.get(0).name();
         String misfit = checkBounds(owed.get(0));
         lastAnswer = Wire.object();
         try {
             JobOutcome outcome = settler.settle(owed.get(0), this);
             if (outcome == JobOutcome.STOPPED && CLOSING_CODES.contains(lastAnswer.path("code").asText())) {
-                history.of(prefix() + name).mark(State.Whole.CLOSED);
-                recorded.put(name, Row.of(0, 0, State.Whole.CLOSED));
+                history.of(prefix() + name).mark(RowState.Period.CLOSED);
+                recorded.put(name, JobRow.of(0, 0, RowState.Period.CLOSED));
                 return JobOutcome.ALREADY_FINISHED;
             }
             if (outcome == JobOutcome.FINISHED || outcome == JobOutcome.ALREADY_FINISHED) {
-                recorded.put(name, Row.of(0, 0, State.Whole.FINISHED));
+                recorded.put(name, JobRow.of(0, 0, RowState.Period.FINISHED));
             }
             if (misfit != null && outcome == JobOutcome.FINISHED) {
                 Link.LOG.warn("{}{} has finished, but {}", prefix(), name, misfit);
@@ -129,15 +135,15 @@ public final class CalendarCall implements Reporter {
         }
     }
 
-    private List<Span> findOwed() {
+    private List<PeriodSpan> findOwed() {
         return calendar.due(clock.get()).filter(period -> !isSettled(period.name())).toList();
     }
 
     private boolean isSettled(String name) {
-        return is(name, State.Whole.FINISHED) || is(name, State.Whole.CLOSED);
+        return is(name, RowState.Period.FINISHED) || is(name, RowState.Period.CLOSED);
     }
 
-    private boolean is(String name, State state) {
+    private boolean is(String name, RowState state) {
         return recorded.containsKey(name) && recorded.get(name).is(state);
     }
 
@@ -152,8 +158,8 @@ public final class CalendarCall implements Reporter {
     }
 
     /** Returns what to report of the first period, where a calendar may begin anywhere; or null. */
-    private String checkBounds(Span period) {
-        var seams = new Seams(history, period);
+    private String checkBounds(PeriodSpan period) {
+        var seams = new PeriodBoundaryCheck(history, period);
         if (recorded.containsKey(period.name()) && seams.hasMoved()) {
             throw refusal(period.name(), Say.BOUNDS_MOVED.of());
         }
@@ -197,7 +203,7 @@ public final class CalendarCall implements Reporter {
 
     private void putTerms(ObjectNode row) {
         if (storesTerms) {
-            row.set("terms", Following.describe(terms));
+            row.set("terms", InheritedCalendar.describe(terms));
         }
     }
 
@@ -213,11 +219,11 @@ public final class CalendarCall implements Reporter {
         }
     }
 
-    private void compareAgain(LateChanges.Watches watches) {
-        List<Span> finished = calendar.due(clock.get()).filter(one -> is(one.name(), State.Whole.FINISHED)).toList();
-        List<Span> recent = finished.stream().skip(Math.max(0, finished.size() - calendar.unit.recent))
+    private void compareAgain(LateChangeCheck.Watches watches) {
+        List<PeriodSpan> finished = calendar.due(clock.get()).filter(one -> is(one.name(), RowState.Period.FINISHED)).toList();
+        List<PeriodSpan> recent = finished.stream().skip(Math.max(0, finished.size() - calendar.unit.recent))
                 .filter(period -> !period.name().equals(justCompared)).toList();
-        new LateChanges(history, terms.after, watches, this).compare(recent, jobRow, clock.get());
+        new LateChangeCheck(history, terms.after, watches, this).compare(recent, jobRow, clock.get());
     }
 
     private boolean isDue(String digest) {
@@ -239,7 +245,7 @@ public final class CalendarCall implements Reporter {
     }
 
     private String nameOldestOwed() {
-        return findOwed().stream().map(Span::name).findFirst().orElseGet(this::nameNext);
+        return findOwed().stream().map(PeriodSpan::name).findFirst().orElseGet(this::nameNext);
     }
 
     private String prefix() {

@@ -6,12 +6,17 @@ import java.util.List;
 import leasehold.JobOutcome;
 import leasehold.LeaseException;
 import leasehold.RefusedException;
+import leasehold.internal.job.checks.Reporter;
+import leasehold.internal.job.store.DatabaseIdentity;
+import leasehold.internal.job.store.JobRow;
+import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.RowState;
 import leasehold.internal.link.Wire;
 import leasehold.internal.text.Say;
 
 /** Keeps a job that is new in its database from taking the name of another database's job. It serves one call. */
 public final class NameCheck {
-    private final History history;
+    private final JobStore history;
     private final String kind;
     private final String job;
     private final String after;
@@ -20,7 +25,7 @@ public final class NameCheck {
     private volatile LeaseException failure;
 
     /** {@code after} may be null. The reporter takes a lease's name in place of a period's. */
-    public NameCheck(History history, String kind, String job, String after, Reporter reporter) {
+    public NameCheck(JobStore history, String kind, String job, String after, Reporter reporter) {
         this.history = history;
         this.kind = kind;
         this.job = job;
@@ -49,14 +54,14 @@ public final class NameCheck {
     }
 
     private boolean hasAttempts(String name) {
-        List<Row> periods = new ArrayList<>();
+        List<JobRow> periods = new ArrayList<>();
         String prefix = kind + "/" + name + "/";
         history.transact(null, open -> periods.addAll(history.table().readStates(open.connection(), prefix).values()));
         return periods.stream().anyMatch(period -> period.fence() > 0);
     }
 
     private void check(String name, String period) {
-        String here = hasAttempts(name) ? null : Place.find(history);
+        String here = hasAttempts(name) ? null : DatabaseIdentity.find(history);
         if (here == null) {
             return;
         }
@@ -76,7 +81,7 @@ public final class NameCheck {
         String reason;
         if (answer.path("state").asText().equals("finished") && after == null) {
             reason = Say.FINISHED_IN_COPY.of(there, here); // This may be a restore to another server.
-            history.of(run).mark(State.Whole.MUST_START_OVER);
+            history.of(run).mark(RowState.Period.MUST_START_OVER);
             reporter.tryToReport(lease, Reporter.Code.BLOCKED, reason);
         } else {
             reason = Say.NAME_TAKEN.of(kind + "/" + name, there, here);

@@ -4,7 +4,7 @@ import java.math.BigDecimal;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
-import leasehold.internal.job.SealFaults;
+import leasehold.internal.job.seal.SealFaults;
 
 /** The smallest amount that each currency of ISO 4217 can pay. rules/seals.txt has the rules. */
 public final class MinorUnits {

@@ -15,11 +15,11 @@ import leasehold.ReleasePreview;
 import leasehold.SealedList.Payment;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
-import leasehold.internal.job.History;
-import leasehold.internal.job.Plan;
-import leasehold.internal.job.RedoCheck;
-import leasehold.internal.job.SealFaults;
-import leasehold.internal.job.Sealed;
+import leasehold.internal.job.seal.SealFaults;
+import leasehold.internal.job.seal.SealedRows;
+import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.Plan;
+import leasehold.internal.job.store.RedoCheck;
 import leasehold.internal.text.Say;
 
 /** Finds why the redo of a released period may pay the same money twice. rules/redos.txt has the rules. */
@@ -28,30 +28,30 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
     private static final int NAMED_MAX = 2;
 
     @Override
-    public List<String> findDoubts(Connection connection, History period, Plan plan) throws SQLException {
+    public List<String> findDoubts(Connection connection, JobStore period, Plan plan) throws SQLException {
         var released = new ReleasedPeriod(connection, period.table(), tables, period.run());
         String releasedSeal = released.readSeal();
         if (plan.sealFault() != null || releasedSeal == null || releasedSeal.equals(plan.seal())) {
             return List.of();
         }
-        Sealed sealed = plan.sealed(connection, period.run(), period.run().split("/", 3)[2]);
+        SealedRows sealed = plan.sealed(connection, period.run(), period.run().split("/", 3)[2]);
         Query amounts = sealed.amounts();
         List<List<String>> rows = Dialect.query(connection, amounts.sql(), amounts.parameters());
         if (rows.stream().anyMatch(row -> SealFaults.describe(row.get(0), 1, row.get(1)) != null)) {
             return List.of(); // The release refuses such a list.
         }
-        List<Standing> standings = released.readStandings(plan, rows);
-        ReleasePreview preview = Standing.previewOf(standings);
+        List<TransferBalance> standings = released.readStandings(plan, rows);
+        ReleasePreview preview = TransferBalance.previewOf(standings);
         String moved = findMoved(standings, preview);
         String overpayment = moved != null ? moved : findExcess(preview);
         return Stream.of(overpayment, findCarried(released, sealed, preview)).filter(Objects::nonNull).toList();
     }
 
     /** A paid payee has left the list, and an unpaid one gets more than before, as when two ids are merged. */
-    private static String findMoved(List<Standing> standings, ReleasePreview preview) {
+    private static String findMoved(List<TransferBalance> standings, ReleasePreview preview) {
         Set<String> remaining = new HashSet<>();
         Set<Payment> raised = new HashSet<>();
-        for (Standing standing : standings) {
+        for (TransferBalance standing : standings) {
             if (standing.sealed().amount().signum() > 0) {
                 remaining.add(standing.sealed().payee());
             }
@@ -85,7 +85,7 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
      * without sales has 0 too. So it takes a sign of carrying: a condition in the sealed amount, such as a minimum, or
      * a later period that is redone with this one.
      */
-    private static String findCarried(ReleasedPeriod released, Sealed sealed, ReleasePreview preview)
+    private static String findCarried(ReleasedPeriod released, SealedRows sealed, ReleasePreview preview)
             throws SQLException {
         List<Payment> candidates = withSignIn(released, 0, preview.added());
         if (candidates.isEmpty()) {

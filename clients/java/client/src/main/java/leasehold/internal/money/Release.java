@@ -26,18 +26,18 @@ import leasehold.UnsendableException;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.OutboxTable;
-import leasehold.internal.job.Digested;
-import leasehold.internal.job.Entry;
-import leasehold.internal.job.History;
-import leasehold.internal.job.Plan;
-import leasehold.internal.job.Readiness;
-import leasehold.internal.job.Releasing;
-import leasehold.internal.job.Reporter;
-import leasehold.internal.job.Row;
-import leasehold.internal.job.SealFaults;
-import leasehold.internal.job.Sealed;
-import leasehold.internal.job.State;
-import leasehold.internal.job.Unheard;
+import leasehold.internal.job.EarlyFailureReporter;
+import leasehold.internal.job.checks.BasisDigests;
+import leasehold.internal.job.checks.Readiness;
+import leasehold.internal.job.checks.Reporter;
+import leasehold.internal.job.output.OutputEntry;
+import leasehold.internal.job.seal.SealFaults;
+import leasehold.internal.job.seal.SealedRows;
+import leasehold.internal.job.spec.ReleaseHooks;
+import leasehold.internal.job.store.JobRow;
+import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.Plan;
+import leasehold.internal.job.store.RowState;
 import leasehold.internal.link.Wire;
 import leasehold.internal.money.TransferTables.Due;
 import leasehold.internal.text.Message;
@@ -51,14 +51,14 @@ import leasehold.internal.text.Say;
  * @param to the kind of the transfers, which is that of the outbox
  * @param aboutEarlier reports on the sealed job's periods
  */
-public record Release(History own, History earlier, String to, Outbox outbox, Predicate<PeriodResult> approved,
-        Reporter aboutEarlier, TransferTables tables) implements Releasing {
+public record Release(JobStore own, JobStore earlier, String to, Outbox outbox, Predicate<PeriodResult> approved,
+        Reporter aboutEarlier, TransferTables tables) implements ReleaseHooks {
     private interface Pages {
         void take(List<Due> page) throws SQLException;
     }
 
     /** Throws in a copy of the database, whose outbox is held, before the coordinator hears of it. */
-    public void prepare(Unheard unheard) {
+    public void prepare(EarlyFailureReporter unheard) {
         try {
             own.transact(null, open -> own.backend().outboxTable().lockSent(open.connection(), to, List.of()));
         } catch (LeaseException error) {
@@ -128,9 +128,9 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         Map<String, BigDecimal> totals =
                 new TreeMap<>(plan.hasCurrency() ? Map.of() : Map.of("amount", BigDecimal.ZERO));
         forEachPage(connection, runOf(period), plan.seal(), page -> {
-            for (Due due : page.stream().filter(one -> !Names.isZero(one.amount())).toList()) {
+            for (Due due : page.stream().filter(one -> !TransferNames.isZero(one.amount())).toList()) {
                 count[0]++;
-                totals.merge(Objects.toString(Names.currencyOf(due.payee(), plan), "amount"),
+                totals.merge(Objects.toString(TransferNames.currencyOf(due.payee(), plan), "amount"),
                         new BigDecimal(due.amount()), BigDecimal::add);
             }
             transfers.put("last", page.get(page.size() - 1).payee());
@@ -162,18 +162,18 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
 
     /** Makes each released period owed again whose sealed job has finished it anew. */
     private void reopenRedone() {
-        Map<String, Row> released = new LinkedHashMap<>();
-        Map<String, Row> sealed = new LinkedHashMap<>();
+        Map<String, JobRow> released = new LinkedHashMap<>();
+        Map<String, JobRow> sealed = new LinkedHashMap<>();
         own.transact(null, open -> {
             released.putAll(own.table().readFinished(open.connection(), own.run() + "/"));
             sealed.putAll(own.table().readFinished(open.connection(), earlier.run() + "/"));
         });
         released.forEach((period, seen) -> {
             if (sealed.containsKey(period) && !follows(seen, sealed.get(period))) {
-                History history = own.of(own.run() + "/" + period);
-                Row row = history.readPeriod();
-                if (Plan.of(row).isRelease() && row.is(State.Whole.FINISHED) && row.fence() == seen.fence()) {
-                    history.writeUnleased(row, row.next(State.Whole.MUST_START_OVER));
+                JobStore history = own.of(own.run() + "/" + period);
+                JobRow row = history.readPeriod();
+                if (Plan.of(row).isRelease() && row.is(RowState.Period.FINISHED) && row.fence() == seen.fence()) {
+                    history.writeUnleased(row, row.next(RowState.Period.MUST_START_OVER));
                 }
             }
         });
@@ -193,7 +193,7 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
             compared.add(plan.seal());
             forEachPage(connection, run, plan.seal(), page -> page.forEach(due -> {
                 refuseIf(run, SealFaults.describe(due.payee(), 1, due.amount()));
-                currencies.add(Objects.toString(Names.currencyOf(due.payee(), plan), ""));
+                currencies.add(Objects.toString(TransferNames.currencyOf(due.payee(), plan), ""));
             }));
             note(connection, run, plan, currencies, !seals.isEmpty());
         }
@@ -203,8 +203,8 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
     /** What outlasts a redo: the payee's column of the first payments, and all currencies. Release 0.6.0 had none. */
     private void note(Connection connection, String run, Plan plan, Set<String> currencies, boolean isRedone)
             throws SQLException {
-        String key = Names.releasedOf(run);
-        Row row = own.table().readPeriods(connection, List.of(key)).get(key);
+        String key = TransferNames.releasedOf(run);
+        JobRow row = own.table().readPeriods(connection, List.of(key)).get(key);
         JsonNode last = Plan.parse(row);
         last.path("currencies").forEach(one -> currencies.add(one.asText()));
         if (row == null && isRedone) {
@@ -220,13 +220,13 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         if (row != null) {
             own.table().delete(connection, key, "");
         }
-        own.table().insert(connection, key, "", new Row(0, 0, "finished", note.toString(), null, null));
+        own.table().insert(connection, key, "", new JobRow(0, 0, "finished", note.toString(), null, null));
     }
 
     /** Throws unless the rows can be sent, and are those of the seal. It can make a copy, and compare that. */
     private void compare(Connection connection, String period, Plan plan, boolean copies) throws SQLException {
         String run = runOf(period);
-        Sealed sealed = plan.sealed(connection, run, period);
+        SealedRows sealed = plan.sealed(connection, run, period);
         refuseIf(run, SealFaults.find(sealed));
         Query amounts = copies ? tables().copy(connection, run, plan.seal(), sealed.amounts()) : sealed.amounts();
         if (!sealed.digest(amounts).equals(plan.seal())) {
@@ -258,7 +258,7 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         Plan plan = requireEarlier(connection, period);
         String seal = plan.seal();
         if (!plan.isSealChecked() && compared.add(seal) // release 0.6.0 may have made the copy
-                && !Entry.isColumn(plan.sealed(connection, runOf(period), period).amount)) {
+                && !OutputEntry.isColumn(plan.sealed(connection, runOf(period), period).amount)) {
             compare(connection, period, plan, false);
         }
         List<Due> page = tables().page(connection, runOf(period), seal, after);
@@ -280,8 +280,8 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
     }
 
     private static JsonNode payloadOf(Due due, Plan plan) {
-        String currency = Names.isZero(due.amount()) ? null : Names.currencyOf(due.payee(), plan);
-        return Names.payloadOf(due.amount(), plan.seal(), currency);
+        String currency = TransferNames.isZero(due.amount()) ? null : TransferNames.currencyOf(due.payee(), plan);
+        return TransferNames.payloadOf(due.amount(), plan.seal(), currency);
     }
 
     private void forEachPage(Connection connection, String run, String seal, Pages pages) throws SQLException {
@@ -294,7 +294,7 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
     /** The plan of the result that this attempt has found to be ready. Throws unless it has a usable seal. */
     private Plan requireEarlier(Connection connection, String period) throws SQLException {
         String ownRun = own.run() + "/" + period;
-        Map<String, Row> rows = own.table().readPeriods(connection, List.of(ownRun, runOf(period)));
+        Map<String, JobRow> rows = own.table().readPeriods(connection, List.of(ownRun, runOf(period)));
         if (!follows(rows.get(ownRun), rows.get(runOf(period)))) {
             throw new NotCommittedException(Say.REDONE_IN_RELEASE.of(runOf(period)), null);
         }
@@ -306,9 +306,9 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         return plan;
     }
 
-    private static boolean follows(Row release, Row sealed) {
+    private static boolean follows(JobRow release, JobRow sealed) {
         String digest = Readiness.of("", sealed).afterDigest();
-        return release != null && digest != null && Digested.digestsIn(release.basis()).contains(digest);
+        return release != null && digest != null && BasisDigests.digestsIn(release.basis()).contains(digest);
     }
 
     static void refuseIf(String run, String fault) {

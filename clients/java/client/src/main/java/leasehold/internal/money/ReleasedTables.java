@@ -8,9 +8,9 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import leasehold.internal.jdbc.Dialect;
-import leasehold.internal.job.Table;
+import leasehold.internal.job.store.JobTable;
 
-/** The queries that read all transfers of a period, by the keys of {@link Names}. The test kit replaces them. */
+/** The queries that read all transfers of a period, by the keys of {@link TransferNames}. The test kit replaces them. */
 public class ReleasedTables {
     /** The state of a transfer, and the amount that was sent or last tried. */
     public record Recorded(TransferState state, BigDecimal amount) {}
@@ -30,7 +30,7 @@ public class ReleasedTables {
             Dialect.query(connection, "SELECT 1 FROM " + table + " LIMIT 0");
             return true;
         } catch (SQLException error) {
-            if (!Table.isMissing(error)) {
+            if (!JobTable.isMissing(error)) {
                 throw error;
             }
             return false;

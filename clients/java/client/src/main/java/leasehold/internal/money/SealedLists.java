@@ -10,10 +10,10 @@ import leasehold.SealedList;
 import leasehold.UnsendableException;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
-import leasehold.internal.job.History;
-import leasehold.internal.job.Plan;
-import leasehold.internal.job.SealFaults;
-import leasehold.internal.job.Sealed;
+import leasehold.internal.job.seal.SealFaults;
+import leasehold.internal.job.seal.SealedRows;
+import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.Plan;
 import leasehold.internal.text.Say;
 
 /** Reads whom a sealed period pays. */
@@ -21,7 +21,7 @@ public final class SealedLists {
     private SealedLists() {}
 
     /** Null unless the period has finished. The rows are compared twice, because they are in no snapshot. */
-    public static SealedList read(History ofJob, ReleasedTables tables, String period) {
+    public static SealedList read(JobStore ofJob, ReleasedTables tables, String period) {
         String run = ofJob.run() + "/" + period;
         Plan plan = ofJob.readFinishedPlan(period);
         if (plan == null) {
@@ -33,7 +33,7 @@ public final class SealedLists {
         List<List<String>> rows = new ArrayList<>();
         var preview = new AtomicReference<ReleasePreview>();
         ofJob.transact(null, open -> {
-            Sealed sealed = plan.sealed(open.connection(), run, period);
+            SealedRows sealed = plan.sealed(open.connection(), run, period);
             Release.refuseIf(run, SealFaults.find(sealed));
             Query amounts = sealed.amounts();
             String before = sealed.digest(amounts);
@@ -44,13 +44,13 @@ public final class SealedLists {
             rows.forEach(row -> Release.refuseIf(run, SealFaults.describe(row.get(0), 1, row.get(1))));
             var released = new ReleasedPeriod(open.connection(), ofJob.table(), tables, run);
             if (released.readSeal() != null) {
-                preview.set(Standing.previewOf(released.readStandings(plan, rows)));
+                preview.set(TransferBalance.previewOf(released.readStandings(plan, rows)));
             }
         });
         List<SealedList.Payment> all = rows.stream()
                 .sorted(Comparator.comparing(row -> row.get(0))).map(row -> {
-                    String currency = Names.currencyOf(row.get(0), plan);
-                    return new SealedList.Payment(run + "/" + row.get(0), Names.payeeOf(row.get(0), currency),
+                    String currency = TransferNames.currencyOf(row.get(0), plan);
+                    return new SealedList.Payment(run + "/" + row.get(0), TransferNames.payeeOf(row.get(0), currency),
                             new BigDecimal(row.get(1)), currency);
                 }).toList();
         List<String> warnings = plan.hasUncomparedCommits() ? List.of(Say.UNCOMPARED_COMMITS.of(ofJob.run()))

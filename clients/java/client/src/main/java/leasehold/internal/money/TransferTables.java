@@ -20,7 +20,7 @@ import leasehold.internal.link.Wire;
 
 /**
  * The statements on the tables of transfers, which transfer-record.md describes. A run is that of the sealed job's
- * period, and a payee is a key of {@link Names}. The test kit keeps the rows in memory.
+ * period, and a payee is a key of {@link TransferNames}. The test kit keeps the rows in memory.
  */
 public class TransferTables {
     public static final int PAGE = 1000;
@@ -166,10 +166,10 @@ public class TransferTables {
         });
     }
 
-    public List<Notice> readNotices(Connection connection, String run, String payee) throws SQLException {
+    public List<ReturnNotice> readNotices(Connection connection, String run, String payee) throws SQLException {
         return Dialect.query(connection, "SELECT payment, receipt, reason, noticed_by, sequel FROM leasehold_return "
                 + "WHERE run = ? AND payee = ? ORDER BY payment, receipt", run, payee).stream()
-                .map(row -> new Notice(Integer.parseInt(row.get(0)), row.get(1), row.get(2), row.get(3) != null,
+                .map(row -> new ReturnNotice(Integer.parseInt(row.get(0)), row.get(1), row.get(2), row.get(3) != null,
                         row.get(4) == null ? TransferState.RETURNED : stateOf(row.get(4)))).toList();
     }
 
@@ -189,7 +189,7 @@ public class TransferTables {
         return payments;
     }
 
-    public void addNotice(Connection connection, String run, String payee, Notice notice) throws SQLException {
+    public void addNotice(Connection connection, String run, String payee, ReturnNotice notice) throws SQLException {
         Dialect.query(connection, "UPDATE leasehold_transfer SET noticed = 1 WHERE run = ? AND payee = ?", run, payee);
         Dialect.query(connection, "INSERT INTO leasehold_return (run, payee, payment, receipt, reason) "
                 + "VALUES (?, ?, ?, ?, ?)" + switch (Dialect.of(connection)) {

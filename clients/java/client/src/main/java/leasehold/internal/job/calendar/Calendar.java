@@ -1,0 +1,170 @@
+package leasehold.internal.job.calendar;
+
+import java.time.DateTimeException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneId;
+import java.time.temporal.ChronoUnit;
+import java.time.temporal.IsoFields;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+
+/** A job's periods, as tests/clients/rules/calendars.txt defines them. They are numbered from 0, the first. */
+public final class Calendar {
+    public enum Unit {
+        DAY(ChronoUnit.DAYS, 7, "2026-06-01 or 20260601", Spelling.DATE, Spelling.DIGITS),
+        WEEK(ChronoUnit.WEEKS, 4, "2026-W23, or its first day as 2026-06-01 or 20260601", Spelling.WEEK, Spelling.DATE,
+                Spelling.DIGITS),
+        MONTH(ChronoUnit.MONTHS, 3, "2026-06, 202606, 2026-06-01 or 20260601", Spelling.MONTH, Spelling.MONTH_DIGITS,
+                Spelling.DATE, Spelling.DIGITS);
+
+        /** How many periods a first call settles by default, and how many finished ones are compared again. */
+        public final int recent;
+        private final ChronoUnit length;
+        private final String examples;
+        private final List<Spelling> spellings;
+
+        Unit(ChronoUnit length, int recent, String examples, Spelling... spellings) {
+            this.length = length;
+            this.recent = recent;
+            this.examples = examples;
+            this.spellings = List.of(spellings);
+        }
+
+        @Override
+        public String toString() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
+    private enum Spelling {
+        DATE(LocalDate::toString),
+        DIGITS(day -> day.toString().replace("-", "")),
+        MONTH(day -> day.toString().substring(0, "2026-06".length())),
+        MONTH_DIGITS(day -> MONTH.of.apply(day).replace("-", "")),
+        WEEK(day -> String.format(Locale.ROOT, "%d-W%02d", day.get(IsoFields.WEEK_BASED_YEAR),
+                day.get(IsoFields.WEEK_OF_WEEK_BASED_YEAR)));
+
+        private final Function<LocalDate, String> of;
+
+        Spelling(Function<LocalDate, String> of) {
+            this.of = of;
+        }
+    }
+
+    /** The days that a name stands for. */
+    public record Days(LocalDate first, Unit unit) {
+        public LocalDate last() {
+            return first.plus(1, unit.length).minusDays(1);
+        }
+    }
+
+    private static final int FIRST_YEAR = 2000;
+    private static final Duration YEAR = Duration.ofDays(366);
+    private static final Pattern ANY_MONTH = Pattern.compile("(\\d{4})[-/._]?(\\d\\d?)");
+    private static final Pattern ANY_WEEK = Pattern.compile("(\\d{4})[-/._]?[Ww](\\d\\d?)");
+    private static final Pattern ANY_DAY =
+            Pattern.compile("(\\d{4})(?:[-/._](\\d\\d?)[-/._](\\d\\d?)|(\\d\\d)(\\d\\d))");
+
+    public final Unit unit;
+    public final String first;
+    public final ZoneId zone;
+    public final Duration delay;
+    public final LocalDate firstDay;
+    private final Spelling spelling;
+
+    public Calendar(Unit unit, String first, String zone, Duration delay) {
+        Days days = read(Objects.requireNonNull(first, "a calendar needs its first period"));
+        firstDay = days == null ? null : days.first;
+        spelling = days == null || unit == Unit.MONTH && firstDay.getDayOfMonth() != 1 ? null : unit.spellings.stream()
+                .filter(one -> one.of.apply(firstDay).equals(first)).findFirst().orElse(null);
+        if (spelling == null) {
+            throw new IllegalArgumentException("invalid first period \"" + first + "\": write a " + unit + " like "
+                    + unit.examples);
+        }
+        if (firstDay.getYear() < FIRST_YEAR) {
+            throw new IllegalArgumentException("invalid first period \"" + first + "\": it is before " + FIRST_YEAR);
+        }
+        this.unit = unit;
+        this.first = first;
+        this.zone = zoneOf(zone);
+        this.delay = checkDuration("delay", delay);
+    }
+
+    public static ZoneId zoneOf(String name) {
+        if (!"UTC".equals(name) && !(ZoneId.getAvailableZoneIds().contains(name) && name.contains("/"))) {
+            throw new IllegalArgumentException("invalid zone \"" + name + "\": use UTC, or a region's name such as "
+                    + "Asia/Seoul");
+        }
+        return ZoneId.of(name);
+    }
+
+    public static Duration checkDuration(String name, Duration duration) {
+        if (duration.isNegative() || duration.compareTo(YEAR) > 0) {
+            throw new IllegalArgumentException("invalid " + name + " " + duration + ": it must be from 0 to 366 days");
+        }
+        return duration;
+    }
+
+    /** A mistyped year would otherwise settle nothing, and raise no alarm. */
+    public void requireNear(Instant now) {
+        if (period(0).start().toInstant().isAfter(now.plus(YEAR))) {
+            throw new IllegalArgumentException("invalid first period \"" + first + "\": it is more than 366 days in "
+                    + "the future");
+        }
+    }
+
+    public PeriodSpan period(long number) {
+        LocalDate day = firstDay.plus(number, unit.length);
+        return new PeriodSpan(spelling.of.apply(day), day.atStartOfDay(zone), day.plus(1, unit.length).atStartOfDay(zone));
+    }
+
+    public PeriodSpan following(PeriodSpan period) {
+        return period(numberOf(period.name()) + 1);
+    }
+
+    /** The periods that have ended at least the delay ago, oldest first. */
+    public Stream<PeriodSpan> due(Instant now) {
+        LocalDate today = LocalDate.ofInstant(now.minus(delay), zone);
+        return LongStream.range(0, unit.length.between(firstDay, today)).mapToObj(this::period);
+    }
+
+    /** Negative for a name before the first, and null for one that this calendar would not spell. */
+    public Long numberOf(String name) {
+        Days days = read(name);
+        long number = days == null ? 0 : unit.length.between(firstDay, days.first);
+        return period(number).name().equals(name) ? number : null;
+    }
+
+    /** Accepts the usual spellings of a month, an ISO week and a day. Null for any other name. */
+    public static Days read(String name) {
+        Matcher month = ANY_MONTH.matcher(name);
+        Matcher week = ANY_WEEK.matcher(name);
+        Matcher day = ANY_DAY.matcher(name);
+        try {
+            if (month.matches()) {
+                return new Days(LocalDate.of(number(month, 1, 1), number(month, 2, 2), 1), Unit.MONTH);
+            }
+            if (week.matches()) { // the first week is the one with January 4
+                LocalDate fourth = LocalDate.of(number(week, 1, 1), 1, 4);
+                return new Days(fourth.plusDays(1 - fourth.getDayOfWeek().getValue())
+                        .plusWeeks(number(week, 2, 2) - 1), Unit.WEEK);
+            }
+            return !day.matches() ? null
+                    : new Days(LocalDate.of(number(day, 1, 1), number(day, 2, 4), number(day, 3, 5)), Unit.DAY);
+        } catch (DateTimeException noSuchDate) {
+            return null;
+        }
+    }
+
+    private static int number(Matcher found, int group, int otherwise) {
+        return Integer.parseInt(found.group(found.group(group) != null ? group : otherwise));
+    }
+}

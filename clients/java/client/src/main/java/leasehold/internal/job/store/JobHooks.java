@@ -1,0 +1,51 @@
+package leasehold.internal.job.store;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Clock;
+import java.time.Instant;
+import leasehold.internal.jdbc.OutboxTable;
+import leasehold.internal.job.spec.JobOutline;
+
+/** What the test kit replaces or observes in a job. */
+public interface JobHooks {
+    /** If so, the database has no guard or gate. */
+    default boolean isInProcess() {
+        return false;
+    }
+
+    default JobTable jobTable() {
+        return new JobTable();
+    }
+
+    default OutboxTable outboxTable() {
+        return new OutboxTable();
+    }
+
+    RedoCheck redoCheck();
+
+    /** The time that decides which periods are due. */
+    default Instant now(Clock clients) {
+        return clients.instant();
+    }
+
+    /** Stands for the guarded rows of a job's run. */
+    default String basisOf(JsonNode grant) {
+        return "";
+    }
+
+    /** The job's run has no chunk, because it begins or has discarded its output. */
+    default void beforeFirstChunk(String run, Transactions database, JobOutline outline) {}
+
+    /** A job's code is about to run this query. A check's transaction also counts as a chunk. */
+    default void beforeRead(String sql, boolean isInChunk) {}
+
+    default void beforeCommit(ChunkEnd chunk) {}
+
+    /** A chunk of the job's run has committed. */
+    default void afterChunk(String run) {}
+
+    /** Whether the thread's transaction is one that a test began, and will roll back. */
+    default boolean isInTestTransaction() {
+        return false;
+    }
+}
