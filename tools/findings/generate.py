@@ -76,6 +76,8 @@ def write_java() -> str:
     own = (one for one in read_messages() if one.only != "python")
     line = "    Message {} = new Message({}, {});\n"
     lines = "".join(line.format(one.name, quote(one.code, "null"), quote(one.text, "")) for one in own)
+    codes = ", ".join(quote(code, "") for code in sorted({one.code for one in read_messages() if one.code}))
+    lines += f"    java.util.Set<String> CODES = java.util.Set.of({codes});\n"
     return f"package leasehold.internal.text;\n\n/** {NOTICE} */\npublic interface Say {{\n{lines}}}\n"
 
 

@@ -13,9 +13,11 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 import leasehold.annotation.Nullable;
@@ -31,16 +33,19 @@ import leasehold.internal.job.LateChangeCheck;
 import leasehold.internal.job.NameCheck;
 import leasehold.internal.job.calendar.PeriodSpan;
 import leasehold.internal.job.checks.Reporter;
-import leasehold.internal.job.checks.TableProtectionCheck;
 import leasehold.internal.job.checks.TimeZoneCheck;
 import leasehold.internal.job.output.Output;
 import leasehold.internal.job.output.OutputEntry;
 import leasehold.internal.job.period.PeriodCall;
-import leasehold.internal.job.seal.SealedRows;
+import leasehold.internal.job.period.RunStarter;
+import leasehold.internal.job.seal.SealColumns;
+import leasehold.internal.job.spec.BasisSpec;
 import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.link.Wire;
 import leasehold.internal.money.Release;
+import leasehold.internal.money.ReleaseApproval;
+import leasehold.internal.money.ReleasePreparation;
 import leasehold.internal.money.SealedLists;
 
 /** The options of a job's call, for one period or a calendar's. Any number of hosts may make it any number of times. */
@@ -70,7 +75,7 @@ public final class JobCall {
     private int version;
     private String after;
     private Predicate<CalendarPeriod> ready;
-    /** The payee, the amount and any others. Null without a seal. */
+    /** The sealed columns are the payee, the amount and any others. The list is null without a seal. */
     private List<String> sealed;
     private String currency;
 
@@ -194,8 +199,8 @@ public final class JobCall {
 
     /** For a release: how long a period may wait for its approval before it is late. The default is seven days. */
     public JobCall approveWithin(Duration limit) {
-        Wire.checkRange("approveWithin, in days,", limit.isNegative() ? -1 : (limit.getSeconds() + 86399) / 86400, 0,
-                400);
+        long daysRoundedUp = limit.isNegative() ? -1 : (limit.getSeconds() + 86399) / 86400;
+        Wire.checkRange("approveWithin, in days,", daysRoundedUp, 0, 400);
         approveWithin = limit;
         return this;
     }
@@ -275,7 +280,7 @@ public final class JobCall {
      * @throws UnsendableException if the rows differ from the seal; nothing is enqueued then
      */
     public JobOutcome release(String to, Predicate<PeriodResult> approved) {
-        if (after == null || period != null && period.contains("/")) {
+        if (after == null || (period != null && period.contains("/"))) {
             throw new IllegalStateException("the release " + job + " needs after, and a period without a slash");
         }
         if (!(reads.isEmpty() && watches.isEmpty() && output.isEmpty() && ready == null && sealed == null)) {
@@ -283,18 +288,20 @@ public final class JobCall {
                     + "watch, output, readiness or seal");
         }
         if (period == null && calendar == null) {
-            return follow().release(to, approved);
+            return inheritCalendar().release(to, approved);
         }
-        var release = new Release(historyOf(client, application, database, kind, job),
-                historyOf(client, application, database, kind, after), to, client.outbox(to),
-                Objects.requireNonNull(approved), (name, data) -> send(after + "/" + name, data),
-                client.backend.transferTables());
+        JobStore releaseJob = storeOf(client, application, database, kind, job);
+        JobStore sealedJob = storeOf(client, application, database, kind, after);
+        Outbox outbox = client.outbox(to);
+        Reporter aboutSealedJob = (name, data) -> send(after + "/" + name, data);
+        var approval = new ReleaseApproval(Objects.requireNonNull(approved), aboutSealedJob);
+        var release = new Release(releaseJob, sealedJob, outbox, to, client.backend.transferTables(), approval);
         return execute(release::work, release);
     }
 
     /** What the job has recorded of this period, for an approval. Empty unless it has finished. Needs no Kafka. */
     public Optional<PeriodResult> result() {
-        return Optional.ofNullable(historyOfFinished().readFinishedPlan(period)).map(plan -> plan.toResult(period));
+        return Optional.ofNullable(storeOfResult().readFinishedPlan(period)).map(plan -> plan.toResult(period));
     }
 
     /**
@@ -303,41 +310,49 @@ public final class JobCall {
      * @throws UnsendableException if the period has no seal, or if its rows differ from the seal
      */
     public Optional<SealedList> sealedList() {
-        return Optional.ofNullable(SealedLists.read(historyOfFinished(), client.backend.releasedTables(), period));
+        return Optional.ofNullable(SealedLists.read(storeOfResult(), client.backend.releasedTables(), period));
     }
 
-    private JobStore historyOfFinished() {
+    private JobStore storeOfResult() {
         if (period == null) {
             throw new IllegalStateException("a result is that of one period: name it in place of the calendar");
         }
-        return historyOf(client, new Application() { }, source(), kind, job);
+        return storeOf(client, new Application() { }, source(), kind, job);
     }
 
-    /** The same call with the calendar, the kind and the database of the job that it follows. */
-    private JobCall follow() {
+    /** Returns this release's call with the calendar, the kind and the database of the job that it follows. */
+    private JobCall inheritCalendar() {
         refuseTransaction();
-        Application.Job declared = application.findJob(hasOwnKind ? kind : null, after);
-        boolean takesDatabase = declared != null && !hasOwnDatabase;
-        DataSource source = takesDatabase && declared.database() != null ? declared.database() : database;
-        Application framework = takesDatabase ? declared.application() : application;
-        String known = declared != null ? declared.kind() : hasOwnKind ? kind : null;
-        JobStore history = historyOf(client, framework, source, known != null ? known : kind, job);
+        String knownKind = hasOwnKind ? kind : null;
+        CalendarCall.Terms knownTerms = null;
+        DataSource source = database;
+        Application framework = application;
+        Application.Job declared = application.findJob(knownKind, after);
+        if (declared != null) {
+            knownKind = declared.kind();
+            knownTerms = declared.terms();
+        }
+        if (declared != null && !hasOwnDatabase) {
+            source = declared.database() != null ? declared.database() : database;
+            framework = declared.application();
+        }
+        JobStore store = storeOf(client, framework, source, Objects.toString(knownKind, kind), job);
         try {
-            var following =
-                    InheritedCalendar.find(history, known, job, after, first, declared == null ? null : declared.terms());
-            var call = new JobCall(client, job, null, JobCalendar.of(following.terms())).kind(following.kind())
-                    .database(source).application(framework).after(after);
+            var request = new InheritedCalendar.Request(knownKind, job, after, first);
+            var inherited = InheritedCalendar.find(store, request, knownTerms);
+            var call = new JobCall(client, job, null, JobCalendar.of(inherited.terms()));
+            call.kind(inherited.kind()).database(source).application(framework).after(after);
             call.options.addAll(options);
             call.approveWithin = approveWithin;
             return call;
         } catch (RuntimeException error) {
-            unheard(history, "first").note(history, error);
+            failureReporter(store, "first").report(store, error);
             throw error;
         }
     }
 
-    private EarlyFailureReporter unheard(JobStore history, String anyPeriod) {
-        String ownKind = history.run().split("/")[0];
+    private EarlyFailureReporter failureReporter(JobStore store, String anyPeriod) {
+        String ownKind = store.kind();
         String subject = job + "/" + anyPeriod;
         return new EarlyFailureReporter(
                 data -> client.link().call(ownKind, "report", subject, data.put("holder", client.holder()), "reported"),
@@ -357,39 +372,43 @@ public final class JobCall {
         }
         OutputEntry.check(output, kept, calendar != null, columnZone() != null);
         client.requireOpen();
-        JobStore history = historyOf(client, application, database, kind, job);
-        EarlyFailureReporter unheard = unheard(history, calendar == null ? period : calendar.periods.first);
-        var nameCheck = new NameCheck(history, kind, job, after, this::send);
+        JobStore store = storeOf(client, application, database, kind, job);
+        EarlyFailureReporter failures = failureReporter(store, calendar == null ? period : calendar.periods.first);
+        var nameCheck = new NameCheck(store, kind, job, after, this::send);
         Consumer<String> beforeSend = name -> {
-            unheard.hear();
+            failures.endPreparation();
             nameCheck.require(name);
         };
         Reporter coordinator = (name, data) -> {
             beforeSend.accept(name);
             return report(name, data);
         };
+        CalendarCall.Settler<E> settler = (span, reporter) -> {
+            JobSpec spec = specOf(span, release);
+            RunStarter starter = new Starter(span, beforeSend);
+            var call = new PeriodCall(store.ofPeriod(span.name()), spec, reporter, client.stopping, starter);
+            return call.execute(work -> code.handle(new JobPeriod(work)));
+        };
         client.stopping.enter();
         try {
             if (release != null) {
-                release.prepare(unheard);
+                new ReleasePreparation(release).run(failures);
             }
             if (calendar == null) {
-                var span = new PeriodSpan(period, null, null);
-                return nameCheck.confirm(settle(history, span, coordinator, beforeSend, code, release));
+                return nameCheck.confirm(settler.settle(new PeriodSpan(period, null, null), coordinator));
             }
-            JobOutcome outcome = new CalendarCall(history, calendar.terms(after), sealed != null,
-                    () -> client.backend.now(client.clock), coordinator)
-                    .execute((span, reporter) -> settle(history, span, reporter, beforeSend, code, release), watches());
-            return nameCheck.confirm(outcome);
+            Supplier<Instant> clock = () -> client.backend.now(client.clock);
+            var call = new CalendarCall(store, calendar.terms(after), sealed != null, clock, coordinator);
+            return nameCheck.confirm(call.execute(settler, watches()));
         } catch (Exception error) {
-            unheard.note(history, error);
+            failures.report(store, error);
             throw error;
         } finally {
             client.stopping.leave();
         }
     }
 
-    static JobStore historyOf(Leasehold client, Application application, DataSource named, String kind, String name) {
+    static JobStore storeOf(Leasehold client, Application application, DataSource named, String kind, String name) {
         DataSource source = named != null ? named : application.defaultDatabase();
         if (source == null) {
             throw new IllegalStateException("a job needs the database of its output: set database(dataSource) on the "
@@ -399,32 +418,55 @@ public final class JobCall {
                 kind + "/" + name);
     }
 
-    private <E extends Exception> JobOutcome settle(JobStore ofJob, PeriodSpan span, Reporter reporter,
-            Consumer<String> beforeSend, Handler<JobPeriod, E> code, Release release) throws E {
-        PeriodSpan own = span.in(columnZone());
-        var declared = new JobSpec(kind, own, columnZone() != null,
-                calendar == null ? Duration.ZERO : calendar.periods.delay, new Output(output, kept, own), allowsEmpty,
-                version, after, ready == null ? null : () -> ready.test(periodOf(span)),
-                () -> watches().keysOf(span, calendar.periods.following(span)),
-                new TableProtectionCheck(exempt, source(), replica, () -> typesOf(span), () -> queriesOf(span)),
-                sealed == null ? null : SealedRows.describe(output, sealed, currency), release);
-        var call = new PeriodCall(ofJob.of(ofJob.run() + "/" + span.name()), declared, reporter, client.stopping,
-                client::holder, request -> start(span, request, beforeSend), run -> (RunAttempt) run.attempt);
-        return call.execute(attempt -> code.handle(new JobPeriod(attempt)));
+    /** Turns the options into what the engine reads for one period. */
+    private JobSpec specOf(PeriodSpan span, Release release) {
+        PeriodSpan inColumnZone = span.in(columnZone());
+        Duration delay = calendar == null ? Duration.ZERO : calendar.periods.delay;
+        BooleanSupplier isReady = ready == null ? null : () -> ready.test(periodOf(span));
+        var schedule = new JobSpec.Schedule(inColumnZone, columnZone() != null, delay, after, isReady);
+
+        Supplier<List<String>> watchKeys = () -> watches().keysOf(span, calendar.periods.following(span));
+        var basis = new BasisSpec(source(), replica, () -> typesOf(span), () -> queriesOf(span), watchKeys, exempt);
+
+        SealColumns sealColumns = sealed == null ? null : SealColumns.of(output, sealed, currency);
+        var result = new JobSpec.Result(new Output(output, kept, inColumnZone), allowsEmpty, sealColumns);
+
+        return new JobSpec(kind, version, schedule, basis, result, release);
     }
 
-    private Run start(PeriodSpan span, PeriodCall.StartRequest request, Consumer<String> beforeSend) {
-        RunBuilder run = client.run(kind, job + "/" + span.name()).waitUpTo(Duration.ofMinutes(1)).afresh(true)
-                .again(request.again()).resume(true).transactional(true).requireGuarded(true)
-                .ofJob(job, request.givesUp(), request.prefersFastDigests()).database(source());
-        if (request.payload() != null) {
-            run.payload(request.payload());
+    private final class Starter implements RunStarter {
+        private final PeriodSpan span;
+        private final Consumer<String> beforeSend;
+
+        Starter(PeriodSpan span, Consumer<String> beforeSend) {
+            this.span = span;
+            this.beforeSend = beforeSend;
         }
-        reads.forEach(resources -> run.resources(resources.apply(periodOf(span))));
-        queriesOf(span).forEach(query -> run.watch(query.sql(), query.parameters()));
-        options.forEach(option -> option.accept(run));
-        beforeSend.accept(span.name());
-        return client.backend.isInTestTransaction() ? run.start() : application.start(run);
+
+        @Override
+        public Run start(Request request) {
+            RunBuilder run = client.run(kind, job + "/" + span.name()).waitUpTo(Duration.ofMinutes(1)).afresh(true)
+                    .again(request.again()).resume(true).transactional(true).requireGuarded(true)
+                    .ofJob(job, request.givesUp(), request.prefersFastDigests()).database(source());
+            if (request.payload() != null) {
+                run.payload(request.payload());
+            }
+            reads.forEach(resources -> run.resources(resources.apply(periodOf(span))));
+            queriesOf(span).forEach(query -> run.watch(query.sql(), query.parameters()));
+            options.forEach(option -> option.accept(run));
+            beforeSend.accept(span.name());
+            return client.backend.isInTestTransaction() ? run.start() : application.start(run);
+        }
+
+        @Override
+        public RunAttempt attemptOf(Run run) {
+            return (RunAttempt) run.attempt;
+        }
+
+        @Override
+        public String holder() {
+            return client.holder();
+        }
     }
 
     private JsonNode report(String name, ObjectNode data) {
@@ -443,15 +485,23 @@ public final class JobCall {
     }
 
     private List<Query> queriesOf(PeriodSpan span) {
-        return watches.stream().map(watch -> watch.apply(periodOf(span))).map(query -> calendar == null ? query
-                : new Query(query.sql(), Stream.of(query.parameters()).map(this::toParameter).toArray())).toList();
+        return watches.stream().map(watch -> watch.apply(periodOf(span))).map(this::withBindableTimes).toList();
+    }
+
+    private Query withBindableTimes(Query query) {
+        if (calendar == null) {
+            return query;
+        }
+        return new Query(query.sql(), Stream.of(query.parameters()).map(this::toParameter).toArray());
     }
 
     /** PostgreSQL's driver cannot bind a ZonedDateTime, such as a period's start. */
     private Object toParameter(Object value) {
         Object plain = value instanceof ZonedDateTime time ? time.toOffsetDateTime() : value;
-        return columnZone() != null && TimeZoneCheck.isInstant(plain)
-                ? new ColumnTime(Instant.from((TemporalAccessor) plain).atZone(columnZone())) : plain;
+        if (columnZone() != null && TimeZoneCheck.isInstant(plain)) {
+            return new ColumnTime(Instant.from((TemporalAccessor) plain).atZone(columnZone()));
+        }
+        return plain;
     }
 
     private ZoneId columnZone() {

@@ -4,9 +4,9 @@ import java.io.Serializable;
 import java.sql.Connection;
 import java.time.ZonedDateTime;
 import leasehold.internal.attempt.Checks;
-import leasehold.internal.job.chunks.ChunkLoop;
 import leasehold.internal.job.chunks.RemotePart;
 import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.TransactionScope;
 
 /** A part of a job for another process. It holds no secret; send it as JSON, or serialized. */
 public record JobPart(Permit permit, String period, String name) implements Serializable {
@@ -17,17 +17,17 @@ public record JobPart(Permit permit, String period, String name) implements Seri
 
     /** See {@link JobPeriod#connection}. */
     public Connection connection() {
-        return ChunkLoop.lendConnection();
+        return TransactionScope.lendConnection();
     }
 
     /** See {@link JobPeriod#start}. Call it inside a chunk. */
     public ZonedDateTime start() {
-        return ChunkLoop.currentSpan().bounded().start();
+        return TransactionScope.currentSpan().bounded().start();
     }
 
     /** See {@link JobPeriod#end}. Call it inside a chunk. */
     public ZonedDateTime end() {
-        return ChunkLoop.currentSpan().bounded().end();
+        return TransactionScope.currentSpan().bounded().end();
     }
 
     /** Like {@link JobPeriod#inChunks}, in the client's database. The client connects to no broker for it. */
@@ -36,10 +36,10 @@ public record JobPart(Permit permit, String period, String name) implements Seri
         if (!permit.hasPin()) {
             lease.attempt.checks = new Checks() { };
         }
-        JobStore history = JobCall.historyOf(client, client.application, client.database, permit.kind(), permit.name());
+        JobStore store = JobCall.storeOf(client, client.application, client.database, permit.kind(), permit.name());
         client.stopping.enter();
         try {
-            new RemotePart(history, lease, client.stopping, period).run(lease.attempt, name, start, work);
+            new RemotePart(store, lease, client.stopping, period).run(lease.attempt, name, start, work);
         } finally {
             client.stopping.leave();
         }

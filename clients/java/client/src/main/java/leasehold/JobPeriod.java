@@ -9,8 +9,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
 import leasehold.annotation.Nullable;
-import leasehold.internal.job.chunks.ChunkLoop;
 import leasehold.internal.job.period.PeriodWork;
+import leasehold.internal.job.store.TransactionScope;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 
@@ -73,7 +73,7 @@ public final class JobPeriod {
 
     /** The connection of the chunk or check that this thread is in. Do not commit or close it. */
     public Connection connection() {
-        return ChunkLoop.lendConnection();
+        return TransactionScope.lendConnection();
     }
 
     /**
@@ -89,12 +89,12 @@ public final class JobPeriod {
      * a transaction, while the rows are still frozen. If it fails, the period waits for an operator.
      */
     public void check(Check check) {
-        attempt.check(null, check::holds);
+        attempt.addCheck(null, check::holds);
     }
 
     /** The same, with a name that the operator sees. */
     public void check(String name, Check check) {
-        attempt.check(Wire.checkName(name, 100), check::holds);
+        attempt.addCheck(Wire.checkName(name, 100), check::holds);
     }
 
     /**
@@ -102,7 +102,7 @@ public final class JobPeriod {
      * be a BigDecimal, BigInteger, Long or Integer; null counts as 0.
      */
     public void total(String name, Callable<? extends @Nullable Number> sum) {
-        attempt.total(name, sum);
+        attempt.addTotal(name, sum);
     }
 
     /**
@@ -134,7 +134,9 @@ public final class JobPeriod {
     /** Runs {@code count} loops on as many threads, and waits for them. If one fails, the others stop. */
     public <P> void inParts(String name, int count, P start, PartChunk<P> work) {
         List<String> keys = divide(name, count);
-        Executor threads = Transaction.isOfTest(attempt.run()) ? Runnable::run // others would not see its writes
+        // Other threads would not see the writes of a test's transaction.
+        Executor threads = Transaction.isOfTest(attempt.run())
+                ? Runnable::run
                 : task -> Link.daemon("leasehold-part", task).start();
         var failure = new AtomicReference<Throwable>();
         List<CompletableFuture<Void>> loops = new ArrayList<>();

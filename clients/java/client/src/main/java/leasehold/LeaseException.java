@@ -2,7 +2,7 @@ package leasehold;
 
 import java.util.Optional;
 import leasehold.annotation.Nullable;
-import leasehold.internal.text.Message;
+import leasehold.internal.text.Reason;
 
 /** The base class. Thrown itself for a missing topic, a missing ACL, an interrupt or a closed client. */
 public class LeaseException extends RuntimeException {
@@ -16,6 +16,6 @@ public class LeaseException extends RuntimeException {
 
     /** The code of its cause, if it has one. {@code leasectl explain} takes it. */
     public Optional<String> finding() {
-        return Optional.ofNullable(Message.codeOf(getMessage()));
+        return Optional.ofNullable(getMessage()).map(Reason::parse).map(Reason::code);
     }
 }

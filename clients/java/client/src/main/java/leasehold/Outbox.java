@@ -122,7 +122,7 @@ public final class Outbox {
     public void recordReturn(Connection connection, @Nullable String reference, String receipt, @Nullable String reason)
             throws SQLException {
         check(connection, List.of());
-        new ReturnRegistration(this, client.backend.transferTables()).record(connection, reference, receipt, reason);
+        new ReturnRegistration(connection, this, client.backend.transferTables()).record(reference, receipt, reason);
     }
 
     public void recordReturn(@Nullable String reference, String receipt, @Nullable String reason) {

@@ -9,9 +9,13 @@ import java.util.function.Consumer;
 import javax.sql.DataSource;
 import leasehold.annotation.Nullable;
 import leasehold.internal.job.Application;
+import leasehold.internal.job.store.JobStore;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.SenderOptions;
 import leasehold.internal.money.TransferAttempt;
+import leasehold.internal.money.TransferNames;
+import leasehold.internal.money.TransferOutcome;
 import leasehold.internal.money.TransferState;
 import leasehold.internal.text.Say;
 
@@ -52,41 +56,18 @@ public final class Sender implements Handler<Item, Exception> {
         @Nullable String reason(Connection connection, Transfer transfer) throws Exception;
     }
 
-    /** A copy is changed before it is published. */
-    private static final class Settings implements Cloneable {
-        BankCall send;
-        DatedLookup find;
-        Hold hold = (connection, transfer) -> null;
-        Recorder recorder = (connection, transfer, receipt) -> { };
-        ReturnRecorder returned = (connection, transfer, reason) -> { };
-        long keysLastS;
-        String payee;
-        DataSource database;
-        boolean followsJob;
-
-        Settings with(Consumer<Settings> change) {
-            try {
-                Settings copy = (Settings) super.clone();
-                change.accept(copy);
-                return copy;
-            } catch (CloneNotSupportedException impossible) {
-                throw new AssertionError(impossible);
-            }
-        }
-    }
-
-    private final Settings own;
+    private final SenderOptions options;
 
     /**
      * {@code send} calls the bank. Any exception but {@link TransferRefusedException} and
      * {@link BankUnavailableException} means that the bank may have paid.
      */
     public Sender(BankCall send) {
-        this(new Settings(), next -> next.send = Objects.requireNonNull(send));
+        this(new SenderOptions(), next -> next.send = Objects.requireNonNull(send));
     }
 
-    private Sender(Settings last, Consumer<Settings> change) {
-        own = last.with(change);
+    private Sender(SenderOptions last, Consumer<SenderOptions> change) {
+        options = last.with(change);
     }
 
     /**
@@ -100,7 +81,7 @@ public final class Sender implements Handler<Item, Exception> {
 
     /** As {@link #find}, for a bank that looks up by day. Ask about each day from the given time until now. */
     public Sender findSince(DatedLookup lookup) {
-        return new Sender(own, next -> next.find = Objects.requireNonNull(lookup));
+        return new Sender(options, next -> next.find = Objects.requireNonNull(lookup));
     }
 
     /**
@@ -111,7 +92,7 @@ public final class Sender implements Handler<Item, Exception> {
         if (time.toSeconds() < KEYS_LAST_MIN_S) {
             throw new IllegalArgumentException(Say.KEYS_LAST_SHORT.of(KEYS_LAST_MIN_S, time.toSeconds()));
         }
-        return new Sender(own, next -> next.keysLastS = time.toSeconds());
+        return new Sender(options, next -> next.keysLastS = time.toSeconds());
     }
 
     /**
@@ -119,27 +100,27 @@ public final class Sender implements Handler<Item, Exception> {
      * {@link TransferCancelledException} if the payout is not to be made at all.
      */
     public Sender hold(Hold question) {
-        return new Sender(own, next -> next.hold = Objects.requireNonNull(question));
+        return new Sender(options, next -> next.hold = Objects.requireNonNull(question));
     }
 
     /** Writes in the transaction that records a payment as sent. */
     public Sender record(Recorder write) {
-        return new Sender(own, next -> next.recorder = Objects.requireNonNull(write));
+        return new Sender(options, next -> next.recorder = Objects.requireNonNull(write));
     }
 
     /** Writes in the transaction that records a payment as returned, always after {@link #record}. */
     public Sender returned(ReturnRecorder write) {
-        return new Sender(own, next -> next.returned = Objects.requireNonNull(write));
+        return new Sender(options, next -> next.returned = Objects.requireNonNull(write));
     }
 
     /** The seal's column that {@code send} expects. A period that was sealed with another one is then not sent. */
     public Sender payee(String column) {
-        return new Sender(own, next -> next.payee = Objects.requireNonNull(column));
+        return new Sender(options, next -> next.payee = Objects.requireNonNull(column));
     }
 
-    /** That of the job. The default is the client's. */
+    /** Names the database of the sealed job. The default is the client's. */
     public Sender database(DataSource source) {
-        return new Sender(own, next -> {
+        return new Sender(options, next -> {
             next.database = source;
             next.followsJob = false;
         });
@@ -147,45 +128,58 @@ public final class Sender implements Handler<Item, Exception> {
 
     /** For framework integrations: unless it has a database, it takes the one that the job declares. */
     public Sender followingJob() {
-        return new Sender(own, next -> next.followsJob = next.database == null);
+        return new Sender(options, next -> next.followsJob = next.database == null);
     }
 
     @Override
     public void handle(Item item) {
-        String[] names = item.name().split("/", 4);
-        if (names.length < 4) {
+        var name = TransferNames.Name.parse(item.name());
+        if (name == null) {
             item.fail(Say.NO_TRANSFER.of(), false);
             return;
         }
-        Leasehold client = item.client;
-        Application.Job job = own.followsJob ? client.application.findJob(names[0], names[1]) : null;
-        DataSource source = own.database != null ? own.database
-                : job != null && job.database() != null ? job.database() : client.database;
-        var history = JobCall.historyOf(client, job != null ? job.application() : client.application, source, names[0],
-                names[1] + "/" + names[2]);
-        var options = new TransferAttempt.Options(own.send, own.find, own.hold, own.recorder, own.returned, own.keysLastS,
-                own.payee);
+        JobStore sealedPeriod = storeOf(item.client, name);
         item.transferReport = null;
-        end(item, new TransferAttempt(item, history, client.backend.transferTables(), options).run());
+        end(item, new TransferAttempt(item, sealedPeriod, item.client.backend.transferTables(), options).run());
     }
 
-    private static void end(Item item, TransferAttempt.End end) {
-        item.transferReport = end.report();
-        if (end.delayS() > 0) { // it uses no attempt, so no transfer dies of an outage
-            Link.LOG.warn("{} is put off: {}", item, end.reason());
-            item.later(Duration.ofSeconds(end.delayS()), end.reason());
-        } else if (end.state() != TransferState.SENT) {
-            if (end.state() != TransferState.HELD && end.state() != TransferState.WAITING) {
-                Link.LOG.warn("{} has ended: {}", item, end.reason());
-            }
-            var failure = Wire.failure(end.reason(), false);
-            if (end.state() != TransferState.FAILED) {
-                failure.put("code", end.state().text());
-            }
-            item.verdict = new Item.Verdict("fail",
-                    end.payment() > 1 ? failure.put("payment", end.payment()) : failure);
-        } else if (!end.isDue()) {
+    private JobStore storeOf(Leasehold client, TransferNames.Name name) {
+        Application application = client.application;
+        DataSource database = options.database;
+        Application.Job job = options.followsJob ? application.findJob(name.kind(), name.job()) : null;
+        if (job != null) {
+            application = job.application();
+            database = job.database();
+        }
+        if (database == null) {
+            database = client.database;
+        }
+        return JobCall.storeOf(client, application, database, name.kind(), name.job()).ofPeriod(name.period());
+    }
+
+    private static void end(Item item, TransferOutcome outcome) {
+        item.transferReport = outcome.report();
+        if (outcome.delayS() > 0) { // This uses up no attempt, so no transfer dies of an outage.
+            Link.LOG.warn("{} is put off: {}", item, outcome.reason());
+            item.later(Duration.ofSeconds(outcome.delayS()), outcome.reason());
+        } else if (outcome.state() != TransferState.SENT) {
+            failForGood(item, outcome);
+        } else if (!outcome.isDue()) {
             item.finish(Map.of("nothing_due", true));
         }
+    }
+
+    private static void failForGood(Item item, TransferOutcome outcome) {
+        if (outcome.state() != TransferState.HELD && outcome.state() != TransferState.WAITING) {
+            Link.LOG.warn("{} has ended: {}", item, outcome.reason());
+        }
+        var failure = Wire.failure(outcome.reason(), false);
+        if (outcome.state() != TransferState.FAILED) {
+            failure.put("code", outcome.state().text());
+        }
+        if (outcome.payment() > 1) {
+            failure.put("payment", outcome.payment());
+        }
+        item.verdict = new Item.Verdict("fail", failure);
     }
 }

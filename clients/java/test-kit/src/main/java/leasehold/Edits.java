@@ -10,7 +10,7 @@ import leasehold.Comparison.Difference;
 import leasehold.Input.Change;
 import leasehold.Play.Place;
 import leasehold.Snapshot.Column;
-import leasehold.internal.job.checks.TableProtectionCheck;
+import leasehold.internal.job.spec.BasisSpec;
 import leasehold.internal.job.spec.JobOutline;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
@@ -86,7 +86,7 @@ final class Edits {
     private void doubtRead(String table, boolean isNamedByChunks, JobOutline job) {
         String bare = Snapshot.bare(table);
         boolean isFollowed = followed.stream().anyMatch(input -> input.table().equals(table));
-        boolean isRead = isNamedByChunks && JobOutline.isUsers(bare) && !job.exempt().contains(bare)
+        boolean isRead = isNamedByChunks && JobOutline.isApplicationTable(bare) && !job.exempt().contains(bare)
                 && !job.output().contains(bare) && written.stream().noneMatch(column -> column.startsWith(table + "."));
         boolean isGuarded = protection.named().contains(table)
                 && (isFollowed || !protection.children().contains(table));
@@ -169,7 +169,7 @@ final class Edits {
 
     /** A field that outlives every run hides each edit. An unprotected table may be one that never changes. */
     private void refuseKept(String query) {
-        Set<String> words = TableProtectionCheck.wordsOf(query);
+        Set<String> words = BasisSpec.wordsOf(query);
         for (Input input : unfollowed) {
             if (words.contains(Snapshot.bare(input.table()))
                     && (words.contains(input.column().name()) || query.replace("(*)", "").contains("*"))) {

@@ -30,11 +30,11 @@ final class MemoryReleases extends ReleasedTables {
     @Override
     public Map<String, BigDecimal> readAmounts(Connection connection, String run) {
         Map<String, BigDecimal> amounts = new HashMap<>();
-        for (String seal : transfers.seals(connection, run)) {
-            List<Due> page = transfers.page(connection, run, seal, "");
+        for (String seal : transfers.readSeals(connection, run)) {
+            List<Due> page = transfers.readPage(connection, run, seal, "");
             while (!page.isEmpty()) {
                 page.forEach(due -> amounts.put(due.payee(), new BigDecimal(due.amount())));
-                page = transfers.page(connection, run, seal, page.get(page.size() - 1).payee());
+                page = transfers.readPage(connection, run, seal, page.get(page.size() - 1).payee());
             }
         }
         return amounts;
@@ -43,7 +43,7 @@ final class MemoryReleases extends ReleasedTables {
     @Override
     public Map<String, Recorded> readRecords(Connection connection, String run) {
         Map<String, Recorded> records = new HashMap<>();
-        for (String key : transfers.recorded(connection, run, "")) {
+        for (String key : transfers.readRecordedPayees(connection, run, "")) {
             TransferRow row = transfers.read(connection, run, "", key).row();
             records.put(key, new Recorded(row.state(), new BigDecimal(row.amount())));
         }

@@ -12,6 +12,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.money.ReturnNotice;
+import leasehold.internal.money.StoredTransfer;
 import leasehold.internal.money.TransferRow;
 import leasehold.internal.money.TransferState;
 import leasehold.internal.money.TransferTables;
@@ -51,25 +52,25 @@ final class MemoryTransfers extends TransferTables {
     }
 
     @Override
-    public synchronized List<String> seals(Connection connection, String run) {
+    public synchronized List<String> readSeals(Connection connection, String run) {
         return List.copyOf(copiesOf(run).keySet());
     }
 
     @Override
-    public synchronized List<Due> page(Connection connection, String run, String seal, String after) {
+    public synchronized List<Due> readPage(Connection connection, String run, String seal, String after) {
         return copiesOf(run).get(seal).tailMap(after, false).entrySet().stream().limit(PAGE)
                 .map(due -> new Due(due.getKey(), due.getValue())).toList();
     }
 
     @Override
-    public synchronized List<Due> sent(Connection connection, String run, String first, String last) {
+    public synchronized List<Due> readSent(Connection connection, String run, String first, String last) {
         return recordsOf(run).subMap(first, true, last, true).entrySet().stream()
                 .filter(one -> one.getValue().state() == TransferState.SENT && one.getValue().detail() == null)
                 .map(one -> new Due(one.getKey(), one.getValue().amount())).toList();
     }
 
     @Override
-    public synchronized List<String> recorded(Connection connection, String run, String after) {
+    public synchronized List<String> readRecordedPayees(Connection connection, String run, String after) {
         return List.copyOf(recordsOf(run).tailMap(after, false).keySet());
     }
 
@@ -95,14 +96,15 @@ final class MemoryTransfers extends TransferTables {
     }
 
     @Override
-    public synchronized Found read(Connection connection, String run, String seal, String payee) {
-        return new Found(copiesOf(run).getOrDefault(seal, new TreeMap<>()).get(payee), recordsOf(run).get(payee),
-                notices.containsKey(run + "/" + payee), false);
+    public synchronized StoredTransfer read(Connection connection, String run, String seal, String payee) {
+        String due = copiesOf(run).getOrDefault(seal, new TreeMap<>()).get(payee);
+        boolean hasNotices = notices.containsKey(run + "/" + payee);
+        return new StoredTransfer(due, recordsOf(run).get(payee), hasNotices, false);
     }
 
     @Override
     public synchronized boolean write(Connection connection, String run, String payee, TransferRow last,
-            TransferRow row, boolean isOutdated) {
+            TransferRow row, boolean hasOldSchema) {
         boolean isCurrent = Objects.equals(last, recordsOf(run).get(payee));
         if (isCurrent) {
             put(recordsOf(run), payee, row);

@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import leasehold.internal.jdbc.Dialect;
-import leasehold.internal.text.Message;
+import leasehold.internal.text.Reason;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
@@ -131,7 +131,8 @@ class RedosTest {
     }
 
     private static void releaseDespite(Payroll payroll, String doubt) {
-        List<String> codes = payroll.job().result().orElseThrow().doubts().stream().map(Message::codeOf).toList();
+        List<String> codes = payroll.job().result().orElseThrow().doubts().stream()
+                .map(text -> Reason.parse(text).code()).toList();
         assertEquals(RuleTables.words(doubt), codes);
         if (!codes.isEmpty()) {
             assertEquals(List.of("NOT_READY", ""), List.of(payroll.release(), payroll.send()));

@@ -126,7 +126,7 @@ class SealsTest {
     @Test
     void currenciesAreThoseOfTheTable() {
         assertEquals(List.of(codesOf("code"), codesOf("word")),
-                List.of(words(SealFaults.CURRENCIES), words(SealFaults.WORDS)));
+                List.of(words(SealFaults.CURRENCIES), words(SealFaults.AMBIGUOUS_CURRENCIES)));
     }
 
     private static List<String> codesOf(String kind) {

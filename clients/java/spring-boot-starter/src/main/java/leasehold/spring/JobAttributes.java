@@ -13,7 +13,7 @@ import leasehold.Leasehold;
 import leasehold.internal.basis.Query;
 import leasehold.internal.job.Application;
 import leasehold.internal.job.output.OutputEntry;
-import leasehold.internal.job.seal.SealedRows;
+import leasehold.internal.job.seal.SealColumns;
 import leasehold.internal.link.Wire;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -56,7 +56,7 @@ final class JobAttributes {
             OutputEntry.check(resolve(job.output()), resolve(job.keep()), hasCalendar(),
                     !beans.resolveEmbeddedValue(job.columnZone()).isEmpty());
             Wire.checkRange("the number of seals", job.seal().length, 0, 1);
-            Stream.of(job.seal()).forEach(seal -> SealedRows.describe(resolve(job.output()), columnsOf(seal), null));
+            Stream.of(job.seal()).forEach(seal -> SealColumns.of(resolve(job.output()), columnsOf(seal), null));
             Wire.checkRange("version", job.version(), 0, Integer.MAX_VALUE);
             if (!job.ready().isEmpty() && !isExpression(job.ready())) {
                 toBoolean(beans.resolveEmbeddedValue(job.ready()));

@@ -7,6 +7,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import leasehold.Lease;
 import leasehold.LeaseException;
@@ -137,7 +138,9 @@ final class Jobs {
         if (execution.get(PERMITS + execution.id(), String.class) == null) {
             execution.put(PERMITS + execution.id(), JSON.writeValueAsString(
                     holders.stream().map(one -> Transaction.permitOf(one.lease)).filter(Permit::hasPin).toList()));
-            holders.stream().map(one -> PeriodWork.of(one.lease)).filter(Objects::nonNull).findFirst().ifPresent(period -> {
+            Optional<PeriodWork> ofJob =
+                    holders.stream().map(holder -> PeriodWork.of(holder.lease)).filter(Objects::nonNull).findFirst();
+            ofJob.ifPresent(period -> {
                 execution.put(OF_PERIOD, true);
                 DeadExecutions.succeed(execution, period.run(), repository, beans);
             });

@@ -25,7 +25,7 @@ final class StepOutput implements TransactionSynchronization {
     }
 
     private static final String FENCE = "fence";
-    /** The outermost one. A transaction inside it, such as that of an audit row, is not output. */
+    /** This is the thread's outermost transaction. One inside it, as for an audit row, is not output. */
     private static final ThreadLocal<StepOutput> OPEN = new ThreadLocal<>();
 
     private final PeriodWork period;
@@ -68,7 +68,7 @@ final class StepOutput implements TransactionSynchronization {
             Execution.stopStep();
         }
         if (period != null && OPEN.get() == null && !execution.getTransactionName().equals(ChunkTransactions.NAME)
-                && period.history().transactions() instanceof ChunkTransactions own && own.connection() != null) {
+                && period.store().transactions() instanceof ChunkTransactions own && own.connection() != null) {
             OPEN.set(new StepOutput(period, execution, own.connection()));
             TransactionSynchronizationManager.registerSynchronization(OPEN.get());
         }
@@ -119,7 +119,7 @@ final class StepOutput implements TransactionSynchronization {
     @Override
     public void afterCompletion(int status) {
         OPEN.remove();
-        period.history().table().ended(status == STATUS_COMMITTED);
+        period.store().table().ended(status == STATUS_COMMITTED);
         if (period.isHalted()) {
             Execution.stopStep();
         }
@@ -176,6 +176,7 @@ final class StepOutput implements TransactionSynchronization {
     }
 
     private static PeriodWork periodOf(List<Lease> leases) {
-        return leases.stream().map(PeriodWork::of).filter(Objects::nonNull).reduce((outer, inner) -> inner).orElse(null);
+        return leases.stream().map(PeriodWork::of).filter(Objects::nonNull).reduce((outer, inner) -> inner)
+                .orElse(null);
     }
 }

@@ -12,22 +12,22 @@ public interface Application {
     /**
      * A sealed job that the application declares.
      *
-     * @param database null for the client's
-     * @param terms null unless it has a calendar that is known outside its calls
+     * @param database null if the job uses the client's database
+     * @param terms null unless the job has a calendar that is known outside its calls
      */
     record Job(String kind, DataSource database, Application application, CalendarCall.Terms terms) {}
 
-    /** Null if there is none, or several. A kind of null stands for any. */
+    /** Returns the sealed job with that name, or null if there is none or several. A kind of null stands for any. */
     default Job findJob(String kind, String name) {
         return null;
     }
 
-    /** The database that the application means if it names none, or null. */
+    /** Returns the database that the application means if it names none, or null. */
     default DataSource defaultDatabase() {
         return null;
     }
 
-    /** That of the thread's transaction. Null if there is none, or several. */
+    /** Returns the connection of the thread's transaction, or null if there is none or several. */
     default Connection currentConnection() {
         return null;
     }

@@ -7,6 +7,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -22,6 +23,7 @@ import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.RowState;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Reason;
 import leasehold.internal.text.Say;
 
 /** A call of a job that has a calendar: it settles the periods that are owed, oldest first. Not thread-safe. */
@@ -29,8 +31,8 @@ public final class CalendarCall implements Reporter {
     /**
      * What the job declares for all of its periods.
      *
-     * @param catchUp null for the default
-     * @param after the job that it follows, or null
+     * @param catchUp how many periods the first call may settle, or null for the default
+     * @param after the job that this job follows, or null
      */
     public record Terms(Calendar calendar, Duration lateAfter, Integer catchUp, String after) {}
 
@@ -39,26 +41,25 @@ public final class CalendarCall implements Reporter {
     }
 
     private static final Set<String> CLOSING_CODES = Set.of("paid_elsewhere", "abandoned");
-    private static final Duration REMINDER = Duration.ofDays(1);
 
-    private final JobStore history;
+    private final JobStore store;
     private final Terms terms;
     private final Calendar calendar;
     private final Supplier<Instant> clock;
     private final Reporter coordinator;
-    /** The period's row of each name in the record, with nothing but its state. */
+    /** This has a row for each recorded period, by name. Only the states of these rows have a meaning. */
     private final Map<String, JobRow> recorded = new TreeMap<>();
-    /** Whether its row has its terms, for a release that names no calendar. */
+    /** A sealed job and a following job store their terms, for a release that names no calendar. */
     private final boolean storesTerms;
     private CalendarRow jobRow;
-    /** The period whose completion was this call's last work, or null. */
+    /** This call has just compared this period's basis at its completion, so it need not look for late changes. */
     private String justCompared;
     private JsonNode lastAnswer = Wire.object();
 
-    /** The history is that of {@code kind/job}. */
-    public CalendarCall(JobStore history, Terms terms, boolean isSealed, Supplier<Instant> clock, Reporter coordinator) {
+    /** The store's run is {@code kind/job}. */
+    public CalendarCall(JobStore store, Terms terms, boolean isSealed, Supplier<Instant> clock, Reporter coordinator) {
         storesTerms = isSealed || terms.after != null;
-        this.history = history;
+        this.store = store;
         this.terms = terms;
         this.clock = clock;
         this.coordinator = coordinator;
@@ -67,29 +68,28 @@ public final class CalendarCall implements Reporter {
 
     public <E extends Exception> JobOutcome execute(Settler<E> settler, LateChangeCheck.Watches watches) throws E {
         calendar.requireNear(clock.get());
-        Map<String, JobRow> own = history.readOrCreate();
-        jobRow = new CalendarRow(history, own == null ? null : own.get(JobStore.PERIOD));
-        history.transact(null, open -> recorded.putAll(history.table().readStates(open.connection(), prefix())));
+        readRecord();
         refuseLeftover();
         refuseOtherNames();
-        accept();
-        if (storesTerms && !jobRow.has("terms", InheritedCalendar.describe(terms))) {
-            jobRow.change(this::putTerms);
+        acceptCalendar();
+        if (storesTerms) {
+            jobRow.storeTerms(terms);
         }
-        JobOutcome outcome = JobOutcome.ALREADY_FINISHED;
+        boolean hasFinishedAny = false;
         for (List<PeriodSpan> owed = findOwed(); !owed.isEmpty(); owed = findOwed()) {
-            JobOutcome ofOldest = settleOldest(owed, settler);
-            if (ofOldest != JobOutcome.FINISHED && ofOldest != JobOutcome.ALREADY_FINISHED) {
-                if (ofOldest == JobOutcome.NOT_READY) {
-                    compareAgain(watches);
-                }
-                return ofOldest;
+            JobOutcome outcome = settleOldest(owed, settler);
+            if (outcome == JobOutcome.NOT_READY) {
+                checkLateChanges(watches);
             }
-            outcome = ofOldest == JobOutcome.FINISHED ? ofOldest : outcome;
+            if (outcome == JobOutcome.FINISHED) {
+                hasFinishedAny = true;
+            } else if (outcome != JobOutcome.ALREADY_FINISHED) {
+                return outcome;
+            }
         }
         announceNext();
-        compareAgain(watches);
-        return outcome;
+        checkLateChanges(watches);
+        return hasFinishedAny ? JobOutcome.FINISHED : JobOutcome.ALREADY_FINISHED;
     }
 
     /** Every report carries the calendar, from which the coordinator knows what is overdue when no host calls. */
@@ -97,8 +97,8 @@ public final class CalendarCall implements Reporter {
     public JsonNode send(String period, ObjectNode data) {
         String digest = digestOf(period, data.setAll(describeCalendar()));
         lastAnswer = coordinator.send(period, data);
-        if (isDue(digest)) {
-            jobRow.change(row -> row.put("reported", digest).put("reported_at", clock.get().getEpochSecond()));
+        if (jobRow.isReportDue(digest, clock.get())) {
+            jobRow.noteReport(digest, clock.get());
         }
         return lastAnswer;
     }
@@ -108,24 +108,30 @@ public final class CalendarCall implements Reporter {
         justCompared = period;
     }
 
-    /** A period that an operator has closed counts as finished before. */
+    private void readRecord() {
+        Map<String, JobRow> ownRows = store.readOrCreate();
+        jobRow = new CalendarRow(store, ownRows == null ? null : ownRows.get(JobStore.PERIOD));
+        recorded.putAll(store.query(connection -> store.table().readStates(connection, prefix())));
+    }
+
+    /** A period that an operator has closed counts as already finished. */
     private <E extends Exception> JobOutcome settleOldest(List<PeriodSpan> owed, Settler<E> settler) throws E {
         String name = owed.get(0).name();
-        String misfit = checkBounds(owed.get(0));
+        String gapOrOverlap = checkBounds(owed.get(0));
         lastAnswer = Wire.object();
         try {
             JobOutcome outcome = settler.settle(owed.get(0), this);
             if (outcome == JobOutcome.STOPPED && CLOSING_CODES.contains(lastAnswer.path("code").asText())) {
-                history.of(prefix() + name).mark(RowState.Period.CLOSED);
+                store.ofPeriod(name).mark(RowState.Period.CLOSED);
                 recorded.put(name, JobRow.of(0, 0, RowState.Period.CLOSED));
                 return JobOutcome.ALREADY_FINISHED;
             }
             if (outcome == JobOutcome.FINISHED || outcome == JobOutcome.ALREADY_FINISHED) {
                 recorded.put(name, JobRow.of(0, 0, RowState.Period.FINISHED));
             }
-            if (misfit != null && outcome == JobOutcome.FINISHED) {
-                Link.LOG.warn("{}{} has finished, but {}", prefix(), name, misfit);
-                tryToReport(name, Code.CHANGED, misfit);
+            if (gapOrOverlap != null && outcome == JobOutcome.FINISHED) {
+                Link.LOG.warn("{}{} has finished, but {}", prefix(), name, gapOrOverlap);
+                tryToReport(name, Code.CHANGED, gapOrOverlap);
             }
             return outcome;
         } finally {
@@ -148,87 +154,100 @@ public final class CalendarCall implements Reporter {
     }
 
     private void refuseLeftover() {
-        Set<String> names = new TreeSet<>();
-        history.transact(null, open -> names.addAll(history.table().findLeftovers(open.connection(), prefix())));
-        for (String name : names) {
-            if (Objects.requireNonNullElse(calendar.numberOf(name), -1L) >= 0) {
-                throw refusal(name, Say.RECORD_LEFT_OVER.of());
+        Set<String> names = store.query(connection -> store.table().findLeftovers(connection, prefix()));
+        for (String name : new TreeSet<>(names)) {
+            Long number = calendar.numberOf(name);
+            if (number != null && number >= 0) {
+                throw refusal(name, Say.RECORD_LEFT_OVER.reason());
             }
         }
     }
 
-    /** Returns what to report of the first period, where a calendar may begin anywhere; or null. */
+    /**
+     * Throws if the period does not join its neighbors. A calendar may begin anywhere, so for its first period this
+     * returns the gap or overlap to report instead. Otherwise it returns null.
+     */
     private String checkBounds(PeriodSpan period) {
-        var seams = new PeriodBoundaryCheck(history, period);
-        if (recorded.containsKey(period.name()) && seams.hasMoved()) {
-            throw refusal(period.name(), Say.BOUNDS_MOVED.of());
+        var boundaries = new PeriodBoundaryCheck(store, period);
+        if (recorded.containsKey(period.name()) && boundaries.hasMoved()) {
+            throw refusal(period.name(), Say.BOUNDS_MOVED.reason());
         }
-        String misfit = seams.findMisfit(recorded.keySet());
-        if (misfit != null && !period.name().equals(calendar.first)) {
-            throw refusal(period.name(), Say.ZONE_CHANGED.of(misfit, period.name()));
+        String gapOrOverlap = boundaries.findGapOrOverlap(recorded.keySet());
+        if (gapOrOverlap != null && !period.name().equals(calendar.first)) {
+            throw refusal(period.name(), Say.ZONE_CHANGED.reason(gapOrOverlap, period.name()));
         }
-        return misfit;
+        return gapOrOverlap;
     }
 
-    /** The same days under another name would be paid twice. */
+    /** Throws if the calendar would settle days again that the record has under another name. */
     private void refuseOtherNames() {
-        Calendar earlier = jobRow.accepted();
+        Calendar accepted = jobRow.acceptedCalendar();
         for (String name : recorded.keySet()) {
-            Calendar.Days days = Calendar.read(name);
-            Long inEarlier = earlier == null ? null : earlier.numberOf(name);
-            boolean wasOther = inEarlier != null && inEarlier >= 0 && earlier.unit != calendar.unit;
-            days = inEarlier == null ? days : new Calendar.Days(days.first(), earlier.unit);
-            if (days != null && (wasOther || calendar.numberOf(name) == null)
-                    && !days.last().isBefore(calendar.firstDay)) {
-                throw refusal(nameOldestOwed(), Say.PERIOD_RESPELLED.of(name, calendar.first));
+            if (wouldSettleAgain(name, accepted)) {
+                throw refusal(nameOldestOwed(), Say.PERIOD_RESPELLED.reason(name, calendar.first));
             }
         }
     }
 
-    /** Bounds the first call, so that a mistyped first period does not pay years. */
-    private void accept() {
-        Calendar earlier = jobRow.accepted();
-        if (earlier != null && earlier.unit == calendar.unit && !earlier.firstDay.isAfter(calendar.firstDay)) {
+    /** A name such as 2026-06-01 may be a day, a week or a month. The accepted calendar, if any, tells which. */
+    private boolean wouldSettleAgain(String name, Calendar accepted) {
+        Calendar.Days days = Calendar.daysOf(name);
+        if (days == null) {
+            return false;
+        }
+        Long acceptedNumber = accepted == null ? null : accepted.numberOf(name);
+        boolean hadOtherLength = false;
+        if (acceptedNumber != null) {
+            days = new Calendar.Days(days.first(), accepted.unit);
+            hadOtherLength = acceptedNumber >= 0 && accepted.unit != calendar.unit;
+        }
+        boolean isOtherPeriod = hadOtherLength || calendar.numberOf(name) == null;
+        return isOtherPeriod && !days.last().isBefore(calendar.firstDay);
+    }
+
+    /** Limits a new calendar's first call, so that a mistyped first period does not pay years. */
+    private void acceptCalendar() {
+        Calendar accepted = jobRow.acceptedCalendar();
+        if (accepted != null && accepted.unit == calendar.unit && !accepted.firstDay.isAfter(calendar.firstDay)) {
             return;
         }
-        String odd = recorded.keySet().stream().filter(name -> Calendar.read(name) == null).findFirst().orElse(null);
-        int limit = terms.catchUp != null ? terms.catchUp : odd != null ? 0 : calendar.unit.recent;
+        Optional<String> unknownName =
+                recorded.keySet().stream().filter(name -> Calendar.daysOf(name) == null).findFirst();
+        int limit = calendar.unit.recent;
+        String explanation = "";
+        if (terms.catchUp != null) {
+            limit = terms.catchUp;
+        } else if (unknownName.isPresent()) {
+            limit = 0;
+            explanation = Say.DAYS_UNKNOWN.of(unknownName.get());
+        }
         int owed = findOwed().size();
         if (owed > limit) {
-            throw refusal(nameOldestOwed(), Say.TOO_MANY_PERIODS.of(owed, calendar.first, "catchUp", limit,
-                    odd == null || terms.catchUp != null ? "" : Say.DAYS_UNKNOWN.of(odd)));
+            Reason reason = Say.TOO_MANY_PERIODS.reason(owed, calendar.first, "catchUp", limit, explanation);
+            throw refusal(nameOldestOwed(), reason);
         }
-        jobRow.change(row -> putTerms(row.put("every", calendar.unit.toString()).put("first", calendar.first)));
+        jobRow.accept(terms, storesTerms);
     }
 
-    private void putTerms(ObjectNode row) {
-        if (storesTerms) {
-            row.set("terms", InheritedCalendar.describe(terms));
-        }
-    }
-
-    private LeaseException refusal(String period, String reason) {
-        tryToReport(period, Code.BLOCKED, reason);
-        return new LeaseException(prefix() + period + " did not begin: " + reason);
+    private LeaseException refusal(String period, Reason reason) {
+        return refuse(period, prefix() + period, reason);
     }
 
     private void announceNext() {
         String next = nameNext();
-        if (isDue(digestOf(next, describeCalendar()))) {
-            tryToReport(next, null, null);
+        if (jobRow.isReportDue(digestOf(next, describeCalendar()), clock.get())) {
+            tryToSend(next, Wire.object());
         }
     }
 
-    private void compareAgain(LateChangeCheck.Watches watches) {
-        List<PeriodSpan> finished = calendar.due(clock.get()).filter(one -> is(one.name(), RowState.Period.FINISHED)).toList();
-        List<PeriodSpan> recent = finished.stream().skip(Math.max(0, finished.size() - calendar.unit.recent))
-                .filter(period -> !period.name().equals(justCompared)).toList();
-        new LateChangeCheck(history, terms.after, watches, this).compare(recent, jobRow, clock.get());
-    }
-
-    private boolean isDue(String digest) {
-        return !digest.equals(jobRow.get("reported").asText())
-                || Math.abs(clock.get().getEpochSecond() - jobRow.get("reported_at").asLong()) >= REMINDER.toSeconds();
+    private void checkLateChanges(LateChangeCheck.Watches watches) {
+        List<PeriodSpan> finished =
+                calendar.due(clock.get()).filter(period -> is(period.name(), RowState.Period.FINISHED)).toList();
+        List<PeriodSpan> recent = finished.stream()
+                .skip(Math.max(0, finished.size() - calendar.unit.recent))
+                .filter(period -> !period.name().equals(justCompared))
+                .toList();
+        new LateChangeCheck(store, terms.after, watches, this).run(recent, jobRow, clock.get());
     }
 
     private ObjectNode describeCalendar() {
@@ -238,10 +257,14 @@ public final class CalendarCall implements Reporter {
         return terms.after == null ? data : data.put("after", terms.after);
     }
 
-    /** The period after the last one that is settled. */
+    /** Returns the name of the period after the last one that is settled. */
     private String nameNext() {
-        return calendar.period(recorded.keySet().stream().filter(this::isSettled).map(calendar::numberOf)
-                .filter(Objects::nonNull).reduce(-1L, Math::max) + 1).name();
+        long lastSettled = recorded.keySet().stream()
+                .filter(this::isSettled)
+                .map(calendar::numberOf)
+                .filter(Objects::nonNull)
+                .reduce(-1L, Math::max);
+        return calendar.period(lastSettled + 1).name();
     }
 
     private String nameOldestOwed() {
@@ -249,7 +272,7 @@ public final class CalendarCall implements Reporter {
     }
 
     private String prefix() {
-        return history.run() + "/";
+        return store.run() + "/";
     }
 
     private static String digestOf(String period, JsonNode data) {

@@ -3,50 +3,82 @@ package leasehold.internal.job;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
-import java.util.Locale;
-import java.util.function.Consumer;
+import java.time.Instant;
 import leasehold.internal.job.calendar.Calendar;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
-import leasehold.internal.job.store.PartNote;
 import leasehold.internal.job.store.RowState;
+import leasehold.internal.job.store.StoredJson;
 
-/** The row of a calendar job as a whole. Hosts write it without a lease, so a write may lose to another's. */
+/** The row of a calendar job as a whole. Hosts write it without a lease, so a write may lose to another host's. */
 final class CalendarRow {
-    private final JobStore history;
+    private static final long REMINDER_S = Duration.ofDays(1).toSeconds();
+
+    private final JobStore store;
     private JobRow row;
 
-    /** The history is that of {@code kind/job}, and the row is null if there is none yet. */
-    CalendarRow(JobStore history, JobRow row) {
-        this.history = history;
+    /** The store's run is {@code kind/job}. The row is null if there is none yet. */
+    CalendarRow(JobStore store, JobRow row) {
+        this.store = store;
         this.row = row;
     }
 
-    JsonNode get(String key) {
-        return content().path(key);
+    /** Returns the calendar whose first call was accepted, or null. Only the names of its periods have a meaning. */
+    Calendar acceptedCalendar() {
+        JsonNode content = content();
+        if (!content.path("every").isTextual()) {
+            return null;
+        }
+        Calendar.Unit unit = Calendar.Unit.parse(content.get("every").asText());
+        return new Calendar(unit, content.path("first").asText(), "UTC", Duration.ZERO);
     }
 
-    /** Numbers are compared as they would be read back, whatever their type. */
-    boolean has(String key, ObjectNode value) {
-        return get(key).equals(PartNote.parse(value.toString()));
+    /** Records the accepted calendar. If the job stores its terms, they are in the same write. */
+    void accept(CalendarCall.Terms terms, boolean storesTerms) {
+        Calendar calendar = terms.calendar();
+        ObjectNode next = content().put("every", calendar.unit.toString()).put("first", calendar.first);
+        if (storesTerms) {
+            next.set("terms", InheritedCalendar.toJson(terms));
+        }
+        write(next);
     }
 
-    /** The calendar whose first call was accepted, or null. Only its names have a meaning. */
-    Calendar accepted() {
-        return !get("every").isTextual() ? null : new Calendar(
-                Calendar.Unit.valueOf(get("every").asText().toUpperCase(Locale.ROOT)), get("first").asText(), "UTC",
-                Duration.ZERO);
+    /** Stores the terms for a release that names no calendar, unless the row has them already. */
+    void storeTerms(CalendarCall.Terms terms) {
+        // The terms are written and read back, so that the types of their numbers do not make them differ.
+        ObjectNode wanted = StoredJson.parse(InheritedCalendar.toJson(terms).toString());
+        if (!content().path("terms").equals(wanted)) {
+            write(content().set("terms", wanted));
+        }
     }
 
-    void change(Consumer<ObjectNode> change) {
-        ObjectNode content = content();
-        change.accept(content);
-        JobRow next = (row != null ? row : JobRow.of(0, 0, RowState.CALENDAR)).next(RowState.CALENDAR, content.toString());
-        history.writeUnleased(row, next);
-        row = history.readPeriod();
+    /** Tells whether a report with this digest differs from the last one, or repeats it after a day. */
+    boolean isReportDue(String digest, Instant now) {
+        JsonNode content = content();
+        long ageS = Math.abs(now.getEpochSecond() - content.path("reported_at").asLong());
+        return !digest.equals(content.path("reported").asText()) || ageS >= REMINDER_S;
+    }
+
+    void noteReport(String digest, Instant now) {
+        write(content().put("reported", digest).put("reported_at", now.getEpochSecond()));
+    }
+
+    /** Returns when the job next looks for late changes, in epoch seconds. */
+    long nextComparison() {
+        return content().path("compare_at").asLong();
+    }
+
+    void postponeComparison(long epochSecond) {
+        write(content().put("compare_at", epochSecond));
+    }
+
+    private void write(ObjectNode content) {
+        JobRow before = row != null ? row : JobRow.of(0, 0, RowState.CALENDAR);
+        store.writeUnleased(row, before.next(RowState.CALENDAR, content.toString()));
+        row = store.readPeriod();
     }
 
     private ObjectNode content() {
-        return PartNote.parse(row == null ? null : row.position());
+        return StoredJson.positionOf(row);
     }
 }

@@ -9,36 +9,40 @@ import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 import leasehold.internal.text.Say;
 
-/** Tells the coordinator of the two failures of a job's call that leave no trace there. */
+/**
+ * Tells the coordinator of the two failures of a job's call that would leave no trace there: one before the call's
+ * first command, and a lease that is lost because the coordinator was installed anew.
+ */
 public final class EarlyFailureReporter {
-    private final Consumer<ObjectNode> report;
-    private final Consumer<ObjectNode> tell;
-    private volatile boolean isHeard;
+    private final Consumer<ObjectNode> sendAndWait;
+    private final Consumer<ObjectNode> sendOnly;
+    private volatile boolean isPreparing = true;
 
-    /** {@code report} waits for the coordinator's answer, and {@code tell} does not. */
-    public EarlyFailureReporter(Consumer<ObjectNode> report, Consumer<ObjectNode> tell) {
-        this.report = report;
-        this.tell = tell;
+    /** Both functions send the command {@code report}. Only the first waits for the answer. */
+    public EarlyFailureReporter(Consumer<ObjectNode> sendAndWait, Consumer<ObjectNode> sendOnly) {
+        this.sendAndWait = sendAndWait;
+        this.sendOnly = sendOnly;
     }
 
-    /** The call turns to the coordinator, or finds that it is in a held copy. */
-    public void hear() {
-        isHeard = true;
+    /** Call this when the call turns to the coordinator, or finds that it runs in a copy, which must stay silent. */
+    public void endPreparation() {
+        isPreparing = false;
     }
 
-    /** A lease is also lost if the coordinator was installed anew, which it can tell from the record's fences. */
-    public void note(JobStore history, Exception error) {
+    /** Reports the call's error if it is one of the two. A failure of the report is only logged. */
+    public void report(JobStore job, Exception error) {
         try {
-            if (!isHeard) {
-                report.accept(Wire.object().put("code", "unprepared").put("reason", Wire.reason(
-                        error instanceof LeaseException ? error.getMessage() : error.toString(),
-                        Wire.REASON_CHARACTERS)));
+            if (isPreparing) {
+                String text = error instanceof LeaseException ? error.getMessage() : error.toString();
+                String reason = Wire.reason(text, Wire.REASON_CHARACTERS);
+                sendAndWait.accept(Wire.object().put("code", "unprepared").put("reason", reason));
             } else if (error instanceof LeaseLostException) {
-                history.transact(null, open -> tell.accept(Wire.object().put("code", "lost")
-                        .put("highest_fence", history.table().readHighestFence(open.connection()))));
+                // A new coordinator can tell from this that the record has fences that it has never granted.
+                long highestFence = job.query(job.table()::readHighestFence);
+                sendOnly.accept(Wire.object().put("code", "lost").put("highest_fence", highestFence));
             }
-        } catch (RuntimeException other) {
-            Link.LOG.warn(Say.REPORT_LOST.of(history.run(), other.getMessage()));
+        } catch (RuntimeException further) {
+            Link.LOG.warn(Say.REPORT_LOST.of(job.run(), further.getMessage()));
         }
     }
 }

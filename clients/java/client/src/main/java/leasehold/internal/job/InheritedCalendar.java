@@ -4,73 +4,106 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
-import leasehold.LeaseException;
 import leasehold.internal.job.calendar.Calendar;
 import leasehold.internal.job.store.JobStore;
-import leasehold.internal.job.store.PartNote;
+import leasehold.internal.job.store.StoredJson;
 import leasehold.internal.link.Wire;
 import leasehold.internal.text.Say;
 
-/** The kind and the calendar that a release takes from the job that it follows. */
+/** The kind and the calendar that a release takes from the sealed job that it follows. */
 public record InheritedCalendar(String kind, CalendarCall.Terms terms) {
-    /** What a job's row stores of its calendar. */
-    static ObjectNode describe(CalendarCall.Terms terms) {
+    /**
+     * What a release without a calendar has declared.
+     *
+     * @param kind null if any kind will do
+     * @param first the period with which the release wants to begin, or null
+     */
+    public record Request(String kind, String release, String sealedJob, String first) {}
+
+    /** The declared terms are the sealed job's, if a framework knows them. If they are null, that job's row tells. */
+    public static InheritedCalendar find(JobStore store, Request request, CalendarCall.Terms declared) {
+        Map<String, JsonNode> rows = readCalendars(store);
+        String kind = declared != null ? request.kind : findKind(rows, request);
+        JsonNode terms = declared != null ? toJson(declared) : rows.get(kind + "/" + request.sealedJob).get("terms");
+        JsonNode releaseRow = rows.get(kind + "/" + request.release);
+        String jobsFirst = terms.path("first").asText();
+        String first = firstOf(request.first, releaseRow, jobsFirst);
+        if (first != null) {
+            return new InheritedCalendar(kind, fromJson(terms, first, request.sealedJob));
+        }
+        String stored = storedFirst(releaseRow);
+        if (stored == null) {
+            throw Say.FIRST_UNKNOWN.reason(request.release).toException();
+        }
+        throw Say.FIRST_LATER.reason(request.sealedJob, jobsFirst, request.release, stored).toException();
+    }
+
+    /**
+     * Returns the release's first period, or null to refuse, as tests/clients/rules/followers.txt says.
+     *
+     * @param given the period that the release names, or null
+     * @param releaseRow the JSON in the release's own row, or null if it has never run
+     */
+    public static String firstOf(String given, JsonNode releaseRow, String jobsFirst) {
+        if (given != null) {
+            return given;
+        }
+        if (releaseRow == null) {
+            return jobsFirst;
+        }
+        String stored = storedFirst(releaseRow);
+        boolean leavesNoPeriodOut = stored != null && stored.compareTo(jobsFirst) <= 0;
+        return leavesNoPeriodOut ? stored : null;
+    }
+
+    /** Returns the terms as a job's row stores them. */
+    static ObjectNode toJson(CalendarCall.Terms terms) {
         Calendar calendar = terms.calendar();
-        ObjectNode stored = Wire.object().put("every", calendar.unit.toString()).put("first", calendar.first)
-                .put("zone", calendar.zone.getId()).put("delay_ms", calendar.delay.toMillis())
+        ObjectNode stored = Wire.object()
+                .put("every", calendar.unit.toString())
+                .put("first", calendar.first)
+                .put("zone", calendar.zone.getId())
+                .put("delay_ms", calendar.delay.toMillis())
                 .put("late_ms", terms.lateAfter().toMillis());
         return terms.catchUp() == null ? stored : stored.put("catch_up", terms.catchUp());
     }
 
-    /**
-     * As in tests/clients/rules/followers.txt.
-     *
-     * @param given may be null
-     * @param own the release's row, or null
-     * @return null if it is refused
-     */
-    public static String firstOf(String given, JsonNode own, String ofEarlier) {
-        String stored = own == null ? ofEarlier : own.at("/terms/first").textValue();
-        return given != null ? given : stored != null && stored.compareTo(ofEarlier) <= 0 ? stored : null;
+    private static CalendarCall.Terms fromJson(JsonNode stored, String first, String sealedJob) {
+        Calendar.Unit unit = Calendar.Unit.parse(stored.path("every").asText());
+        Duration delay = Duration.ofMillis(stored.path("delay_ms").asLong());
+        var calendar = new Calendar(unit, first, stored.path("zone").asText(), delay);
+        Duration lateAfter = Duration.ofMillis(stored.path("late_ms").asLong());
+        Integer catchUp = stored.has("catch_up") ? Integer.valueOf(stored.get("catch_up").asInt()) : null;
+        return new CalendarCall.Terms(calendar, lateAfter, catchUp, sealedJob);
     }
 
-    /**
-     * @param kind null for any
-     * @param declared the earlier job's calendar, if a framework knows it; otherwise null, and its row must tell
-     */
-    public static InheritedCalendar find(JobStore record, String kind, String job, String after, String first,
-            CalendarCall.Terms declared) {
-        Map<String, JsonNode> rows = readCalendars(record);
-        List<String> kinds = declared != null ? List.of(kind) : rows.keySet().stream()
-                .filter(run -> run.endsWith("/" + after) && rows.get(run).has("terms")).map(run -> run.split("/")[0])
-                .filter(one -> kind == null || kind.equals(one)).toList();
-        if (kinds.size() != 1) {
-            throw new LeaseException(kinds.isEmpty() ? Say.NO_CALENDAR.of(job, after)
-                    : Say.KIND_AMBIGUOUS.of(job, String.join(" and ", kinds), after));
-        }
-        JsonNode terms = declared != null ? describe(declared) : rows.get(kinds.get(0) + "/" + after).get("terms");
-        JsonNode own = rows.get(kinds.get(0) + "/" + job);
-        String begin = firstOf(first, own, terms.path("first").asText());
-        if (begin == null) {
-            String stored = own.at("/terms/first").textValue();
-            throw new LeaseException(stored == null ? Say.FIRST_UNKNOWN.of(job)
-                    : Say.FIRST_LATER.of(after, terms.path("first").asText(), job, stored));
-        }
-        var calendar = new Calendar(Calendar.Unit.valueOf(terms.path("every").asText().toUpperCase(Locale.ROOT)), begin,
-                terms.path("zone").asText(), Duration.ofMillis(terms.path("delay_ms").asLong()));
-        return new InheritedCalendar(kinds.get(0), new CalendarCall.Terms(calendar,
-                Duration.ofMillis(terms.path("late_ms").asLong()),
-                terms.has("catch_up") ? Integer.valueOf(terms.get("catch_up").asInt()) : null, after));
+    private static String storedFirst(JsonNode row) {
+        return row.at("/terms/first").textValue();
     }
 
-    private static Map<String, JsonNode> readCalendars(JobStore record) {
+    private static String findKind(Map<String, JsonNode> rows, Request request) {
+        List<String> kinds = rows.keySet().stream()
+                .filter(run -> run.endsWith("/" + request.sealedJob) && rows.get(run).has("terms"))
+                .map(run -> run.split("/")[0])
+                .filter(kind -> request.kind == null || request.kind.equals(kind))
+                .toList();
+        if (kinds.isEmpty()) {
+            throw Say.NO_CALENDAR.reason(request.release, request.sealedJob).toException();
+        }
+        if (kinds.size() > 1) {
+            String candidates = String.join(" and ", kinds);
+            throw Say.KIND_AMBIGUOUS.reason(request.release, candidates, request.sealedJob).toException();
+        }
+        return kinds.get(0);
+    }
+
+    /** Returns the JSON in each calendar job's row, by {@code kind/job}. */
+    private static Map<String, JsonNode> readCalendars(JobStore store) {
         Map<String, JsonNode> rows = new TreeMap<>();
-        if (record.readOrCreate() != null) {
-            record.transact(null, open -> record.table().readCalendars(open.connection())
-                    .forEach((run, row) -> rows.put(run, PartNote.parse(row.position()))));
+        if (store.readOrCreate() != null) {
+            store.query(store.table()::readCalendars).forEach((run, row) -> rows.put(run, StoredJson.positionOf(row)));
         }
         return rows;
     }

@@ -1,11 +1,9 @@
 package leasehold.internal.job;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -31,106 +29,123 @@ import leasehold.internal.text.Say;
 /**
  * Compares what a calendar job's latest finished periods have read with what is there now, and reports a difference.
  *
- * @param history that of {@code kind/job}
- * @param after the job that it follows, or null
+ * @param earlierJob the job that this job follows, or null
  */
-public record LateChangeCheck(JobStore history, String after, Watches watches, Reporter reporter) {
-    public record Watches(DataSource database, Function<PeriodSpan, List<Query>> of) {
-        /** Null for a query that the following period has too: that reads current rows, which are meant to change. */
+public record LateChangeCheck(JobStore job, String earlierJob, Watches watches, Reporter reporter) {
+    /** The job's watched queries, for any period. */
+    public record Watches(DataSource database, Function<PeriodSpan, List<Query>> queries) {
+        /**
+         * Returns each query's key for the plan. The key is null if the following period has the same query, because
+         * such a query reads current rows, which are meant to change.
+         */
         public List<String> keysOf(PeriodSpan period, PeriodSpan following) {
-            List<String> shared = of.apply(following).stream().map(LateChangeCheck::keyOf).toList();
-            return of.apply(period).stream().map(LateChangeCheck::keyOf).map(key -> shared.contains(key) ? null : key)
+            List<String> shared = queries.apply(following).stream().map(LateChangeCheck::keyOf).toList();
+            return queries.apply(period).stream()
+                    .map(LateChangeCheck::keyOf)
+                    .map(key -> shared.contains(key) ? null : key)
                     .toList();
         }
     }
 
-    private static final long FREE_MS = 100; // a longer comparison is followed by a pause
+    /** A comparison that takes longer than this is followed by a pause, which is PAUSE_FACTOR times as long. */
+    private static final long FREE_MS = 100;
     private static final long PAUSE_FACTOR = 100;
-    private static final long PAUSE_MAX_S = 86400; // a pause that seems longer was noted by a clock that ran ahead
+    /** A pause that seems longer than this was noted by a clock that ran ahead. */
+    private static final long PAUSE_MAX_S = 86400;
 
-    /** A failure only warns, because the call has done what it owes. */
-    void compare(List<PeriodSpan> finished, CalendarRow jobRow, Instant now) {
-        long pauseS = jobRow.get("compare_at").asLong() - now.getEpochSecond();
-        if (finished.isEmpty() || pauseS > 0 && pauseS <= PAUSE_MAX_S) {
+    /** A failure is only logged, because the call has done what it owes. */
+    void run(List<PeriodSpan> finished, CalendarRow jobRow, Instant now) {
+        long remainingS = jobRow.nextComparison() - now.getEpochSecond();
+        boolean isPaused = remainingS > 0 && remainingS <= PAUSE_MAX_S;
+        if (finished.isEmpty() || isPaused) {
             return;
         }
         long began = Link.now();
         try {
-            List<String> runs = new ArrayList<>(finished.stream().map(this::runOf).toList());
-            runs.addAll(after == null ? List.of() : finished.stream().map(this::afterRunOf).toList());
-            Map<String, JobRow> rows = new HashMap<>();
-            history.transact(null, open -> rows.putAll(history.table().readPeriods(open.connection(), runs)));
-            finished.forEach(period -> compare(period, rows.get(runOf(period)), rows.get(afterRunOf(period))));
-            long ms = Link.now() - began;
-            if (ms > FREE_MS) {
-                jobRow.change(row -> row.put("compare_at",
-                        now.getEpochSecond() + Math.min(PAUSE_FACTOR * ms / 1000, PAUSE_MAX_S)));
+            Map<String, JobRow> rows = readRows(finished);
+            finished.forEach(period -> compare(period, rows));
+            long tookMs = Link.now() - began;
+            if (tookMs > FREE_MS) {
+                jobRow.postponeComparison(now.getEpochSecond() + Math.min(PAUSE_FACTOR * tookMs / 1000, PAUSE_MAX_S));
             }
         } catch (RuntimeException error) {
-            Link.LOG.warn("{} cannot look for late changes to its finished periods: {}", history.run(),
-                    error.toString());
+            Link.LOG.warn("{} cannot look for late changes to its finished periods: {}", job.run(), error.toString());
         }
     }
 
-    private void compare(PeriodSpan period, JobRow row, JobRow earlierJob) {
+    private Map<String, JobRow> readRows(List<PeriodSpan> periods) {
+        List<String> runs = new ArrayList<>(periods.stream().map(this::runOf).toList());
+        if (earlierJob != null) {
+            periods.forEach(period -> runs.add(earlierRunOf(period)));
+        }
+        return job.query(connection -> job.table().readPeriods(connection, runs));
+    }
+
+    private void compare(PeriodSpan period, Map<String, JobRow> rows) {
+        JobRow row = rows.get(runOf(period));
         Plan plan = Plan.of(row);
-        if (plan.watched().isEmpty() || !row.is(RowState.Period.FINISHED)) {
+        Map<String, String> digests = new LinkedHashMap<>(plan.watchedDigests());
+        if (digests.isEmpty() || !row.is(RowState.Period.FINISHED)) {
             return;
         }
-        ObjectNode digests = plan.watched().deepCopy();
-        List<Query> changed = new ArrayList<>();
-        for (Query query : watches.of.apply(period)) {
+        compareQueries(period, digests);
+        if (earlierJob != null) {
+            compareEarlierJob(period, rows.get(earlierRunOf(period)), digests);
+        }
+        if (!digests.equals(plan.watchedDigests())) {
+            // The new digests are stored, so that each change is reported once, and an operator's dismissal lasts.
+            JobRow next = row.next(RowState.Period.FINISHED, plan.withWatchedDigests(digests).toJson());
+            job.ofPeriod(period.name()).writeUnleased(row, next);
+        }
+    }
+
+    private void compareQueries(PeriodSpan period, Map<String, String> digests) {
+        boolean hasChanged = false;
+        Set<String> tables = new TreeSet<>();
+        for (Query query : watches.queries.apply(period)) {
             if (readAgain(runOf(period), query, digests)) {
                 Link.LOG.info("{}: the result of this watched query has changed: {}", runOf(period), query);
-                changed.add(query);
+                hasChanged = true;
+                tables.addAll(Sources.of(query.sql()));
             }
         }
-        List<String> reasons = new ArrayList<>();
-        if (!changed.isEmpty()) {
-            Set<String> tables = new TreeSet<>();
-            changed.forEach(query -> tables.addAll(Sources.of(query.sql())));
-            reasons.add(Say.LATE_ROWS.of(tables.isEmpty() ? "the database" : String.join(", ", tables)));
+        if (hasChanged) {
+            report(period, Say.LATE_ROWS.of(tables.isEmpty() ? "the database" : String.join(", ", tables)));
         }
-        String redone = after == null ? null : Readiness.of(after, earlierJob).afterDigest();
-        if (redone != null && digests.has(BasisDigests.AFTER) && replace(digests, BasisDigests.AFTER, redone)) {
-            reasons.add(Say.EARLIER_REDONE.of(after));
-        }
-        for (String reason : reasons) {
-            Link.LOG.warn("{} has finished, but {}", runOf(period), reason);
-            reporter.report(period.name(), Reporter.Code.CHANGED, reason);
-        }
-        if (!digests.equals(plan.watched())) {
-            // Each change is reported once, so that an operator's dismissal lasts.
-            history.of(runOf(period)).writeUnleased(row,
-                    row.next(RowState.Period.FINISHED, plan.with("watched", digests).text()));
+    }
+
+    private void compareEarlierJob(PeriodSpan period, JobRow earlier, Map<String, String> digests) {
+        String stored = digests.get(BasisDigests.EARLIER_JOB_KEY);
+        String present = Readiness.digestOfFinish(earlier);
+        if (stored != null && present != null && !stored.equals(present)) {
+            digests.put(BasisDigests.EARLIER_JOB_KEY, present);
+            report(period, Say.EARLIER_REDONE.of(earlierJob));
         }
     }
 
     /** Puts the query's present digest in the place of the stored one, and returns whether its result has changed. */
-    private boolean readAgain(String run, Query query, ObjectNode digests) {
+    private boolean readAgain(String run, Query query, Map<String, String> digests) {
         var watch = new Watch(query, watches.database, null, false);
         String key = keyOf(query);
-        String before = digests.path(key).textValue();
-        if (digests.has(FastDigest.PREFIX + key)) {
-            before = digests.remove(FastDigest.PREFIX + key).asText();
+        String stored = digests.get(key);
+        if (digests.containsKey(FastDigest.PREFIX + key)) {
+            stored = digests.remove(FastDigest.PREFIX + key);
             watch.preferFastForm();
-        } else if (before == null) {
+        } else if (stored == null) {
             return false;
         }
-        String now = watch.digestNow();
-        digests.put(FastDigest.prefixOf(now) + key, now);
-        if (!FastDigest.prefixOf(now).equals(FastDigest.prefixOf(before))) {
+        String present = watch.digestNow();
+        digests.put(FastDigest.prefixOf(present) + key, present);
+        if (!FastDigest.prefixOf(present).equals(FastDigest.prefixOf(stored))) {
             Link.LOG.warn("{}: {}, so only later changes will be reported", run, Say.OTHER_DIGEST_FORM.of());
             return false;
         }
-        return !now.equals(before) && !watch.hasWrappedDigest(before);
+        return !present.equals(stored) && !watch.hasWrappedDigest(stored);
     }
 
-    /** Whether it was another. */
-    private static boolean replace(ObjectNode digests, String key, String digest) {
-        JsonNode before = digests.get(key);
-        digests.put(key, digest);
-        return !before.asText().equals(digest);
+    private void report(PeriodSpan period, String reason) {
+        Link.LOG.warn("{} has finished, but {}", runOf(period), reason);
+        reporter.report(period.name(), Reporter.Code.CHANGED, reason);
     }
 
     private static String keyOf(Query query) {
@@ -138,10 +153,10 @@ public record LateChangeCheck(JobStore history, String after, Watches watches, R
     }
 
     private String runOf(PeriodSpan period) {
-        return history.run() + "/" + period.name();
+        return job.run() + "/" + period.name();
     }
 
-    private String afterRunOf(PeriodSpan period) {
-        return history.run().substring(0, history.run().lastIndexOf('/') + 1) + after + "/" + period.name();
+    private String earlierRunOf(PeriodSpan period) {
+        return job.kind() + "/" + earlierJob + "/" + period.name();
     }
 }

@@ -5,61 +5,63 @@ import java.math.MathContext;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Comparator;
-import java.util.List;
-import java.util.Map;
-import java.util.stream.Stream;
+import java.util.TreeSet;
 import leasehold.internal.job.calendar.Calendar;
 import leasehold.internal.job.calendar.PeriodSpan;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.PeriodRecord;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.RowState;
 
-/**
- * Compares a period's bounds with those that its job has recorded, which a change of the calendar can move.
- *
- * @param history that of {@code kind/job}
- */
-record PeriodBoundaryCheck(JobStore history, PeriodSpan period) {
+/** Compares a period's bounds with those that its job has recorded. A change of the calendar's zone moves them. */
+record PeriodBoundaryCheck(JobStore job, PeriodSpan period) {
     private static final MathContext DIGITS = new MathContext(6);
+    private static final BigDecimal SECONDS_PER_HOUR = BigDecimal.valueOf(3600);
 
-    /** Describes an overlap or a gap with a neighbor, or null. The names are those of the job's recorded periods. */
-    String findMisfit(Collection<String> names) {
-        List<String> ordered = Stream.concat(names.stream(), Stream.of(period.name())).distinct()
-                .filter(name -> Calendar.read(name) != null)
-                .sorted(Comparator.comparing((String name) -> Calendar.read(name).first()).thenComparing(name -> name))
-                .toList();
-        int at = ordered.indexOf(period.name());
-        for (int other : new int[] {at - 1, at + 1}) {
-            String name = other < 0 || other == ordered.size() ? null : ordered.get(other);
-            PeriodSpan bounds = name == null ? null : boundsOf(name, of(name).readPeriod());
-            long seconds = bounds == null ? 0 : (other < at ? Duration.between(bounds.end(), period.start())
-                    : Duration.between(period.end(), bounds.start())).toSeconds();
-            if (seconds != 0) {
-                return "it " + (seconds > 0 ? "leaves a gap of " : "overlaps ") + BigDecimal.valueOf(Math.abs(seconds))
-                        .divide(BigDecimal.valueOf(3600), DIGITS).toPlainString() + " hours with the period " + name;
-            }
+    /** Describes a gap or an overlap with a neighbor among the recorded periods, or returns null. */
+    String findGapOrOverlap(Collection<String> recordedNames) {
+        Comparator<String> byFirstDay = Comparator.comparing(name -> Calendar.daysOf(name).first());
+        var ordered = new TreeSet<>(byFirstDay.thenComparing(Comparator.naturalOrder()));
+        recordedNames.stream().filter(name -> Calendar.daysOf(name) != null).forEach(ordered::add);
+        PeriodSpan previous = readBounds(ordered.lower(period.name()));
+        if (previous != null && !previous.end().isEqual(period.start())) {
+            return describe(Duration.between(previous.end(), period.start()), previous);
+        }
+        PeriodSpan next = readBounds(ordered.higher(period.name()));
+        if (next != null && !period.end().isEqual(next.start())) {
+            return describe(Duration.between(period.end(), next.start()), next);
         }
         return null;
     }
 
-    /** Whether chunks have committed for other bounds, and would be continued. */
+    /** Tells whether the period would continue chunks that have committed for other bounds. */
     boolean hasMoved() {
-        Map<String, JobRow> rows = of(period.name()).read();
-        JobRow own = rows.remove(JobStore.PERIOD);
-        PeriodSpan bounds = boundsOf(period.name(), own);
-        return bounds != null && own.is(RowState.Period.WORKING)
-                && rows.values().stream().anyMatch(row -> row.commits() > 0)
-                && !(bounds.start().isEqual(period.start()) && bounds.end().isEqual(period.end()));
+        JobStore store = job.ofPeriod(period.name());
+        var record = new PeriodRecord(store, store.read());
+        PeriodSpan recorded = record.plan().span(period.name());
+        if (recorded.start() == null || !record.is(RowState.Period.WORKING) || !record.hasOutput()) {
+            return false;
+        }
+        return !recorded.start().isEqual(period.start()) || !recorded.end().isEqual(period.end());
     }
 
-    private JobStore of(String name) {
-        return history.of(history.run() + "/" + name);
-    }
-
-    /** Null for a period that has no output of the job's, or had no calendar. The row may be null. */
-    private static PeriodSpan boundsOf(String name, JobRow row) {
+    /** Returns null if the name is null, or if that period had no calendar or keeps no output of the job's. */
+    private PeriodSpan readBounds(String name) {
+        if (name == null) {
+            return null;
+        }
+        JobRow row = job.ofPeriod(name).readPeriod();
         PeriodSpan span = Plan.of(row).span(name);
-        return span.start() == null || row.is(RowState.Period.CLOSED) || row.is(RowState.Period.MUST_START_OVER) ? null : span;
+        if (span.start() == null || row.is(RowState.Period.CLOSED) || row.is(RowState.Period.MUST_START_OVER)) {
+            return null;
+        }
+        return span;
+    }
+
+    private static String describe(Duration gap, PeriodSpan neighbor) {
+        String relation = gap.isNegative() ? "overlaps" : "leaves a gap of";
+        BigDecimal hours = BigDecimal.valueOf(gap.abs().toSeconds()).divide(SECONDS_PER_HOUR, DIGITS);
+        return "it " + relation + " " + hours.toPlainString() + " hours with the period " + neighbor.name();
     }
 }

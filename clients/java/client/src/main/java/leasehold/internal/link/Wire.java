@@ -19,7 +19,7 @@ import java.util.Objects;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.regex.Pattern;
-import leasehold.internal.text.Message;
+import leasehold.internal.text.Reason;
 import leasehold.internal.text.Say;
 
 /** Encoding and limits of commands. A message beyond them would become a dead letter and never get a result. */
@@ -138,7 +138,7 @@ public final class Wire {
     }
 
     public static String reason(String text, int length) {
-        String body = Message.withoutCode(text);
+        String body = Reason.parse(text).text();
         String code = text.substring(body.length());
         int most = Math.min(Math.max(0, length - code.length()), body.codePointCount(0, body.length()));
         String line = NOT_IN_NAMES.matcher(body.substring(0, body.offsetByCodePoints(0, most)) + code).replaceAll(" ")

@@ -9,11 +9,12 @@ import java.util.stream.Stream;
 
 /** Tells whether an HTTP request has failed before anything reached the bank. */
 public final class ConnectErrors {
-    /** A chain of causes can be a circle. */
+    /** The search stops after this many causes, because a chain of causes can be a circle. */
     private static final int CAUSES_MAX = 20;
 
     private ConnectErrors() {}
 
+    /** A failure to connect proves nothing after a redirect, because the first request has arrived. */
     public static boolean neverConnected(Throwable error) {
         List<Throwable> causes =
                 Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(CAUSES_MAX).toList();

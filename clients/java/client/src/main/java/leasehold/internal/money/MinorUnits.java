@@ -8,18 +8,18 @@ import leasehold.internal.job.seal.SealFaults;
 
 /** The smallest amount that each currency of ISO 4217 can pay. rules/seals.txt has the rules. */
 public final class MinorUnits {
-    /** The JDK's own table differs between its versions. */
+    /** The number of decimals of each currency. The JDK's own table differs between its versions. */
     private static final Map<String, Integer> DECIMALS = new HashMap<>();
 
     static {
-        define(SealFaults.CURRENCIES + " " + SealFaults.WORDS, 2);
+        define(SealFaults.CURRENCIES + " " + SealFaults.AMBIGUOUS_CURRENCIES, 2);
         define("BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX VND VUV XAF XOF XPF", 0);
         define("BHD IQD JOD KWD LYD OMR TND", 3);
     }
 
     private MinorUnits() {}
 
-    /** Whether the amount has a part of the currency's minor unit. False for a code that ISO 4217 lacks. */
+    /** Tells whether the amount has a fraction of the currency's minor unit. An unknown currency has none. */
     public static boolean hasFraction(BigDecimal amount, String currency) {
         Integer decimals = DECIMALS.get(currency.toUpperCase(Locale.ROOT));
         return decimals != null && amount.stripTrailingZeros().scale() > decimals;

@@ -13,50 +13,48 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import leasehold.ReleasePreview;
 import leasehold.SealedList.Payment;
-import leasehold.internal.basis.Query;
-import leasehold.internal.jdbc.Dialect;
-import leasehold.internal.job.seal.SealFaults;
 import leasehold.internal.job.seal.SealedRows;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.RedoCheck;
+import leasehold.internal.money.TransferTables.Due;
+import leasehold.internal.text.Reason;
 import leasehold.internal.text.Say;
 
 /** Finds why the redo of a released period may pay the same money twice. rules/redos.txt has the rules. */
 public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
-    /** A doubt must fit into a report. The sealed list has all payees. */
+    /** A doubt names only this many payments, so that it fits into a report. The sealed list has all of them. */
     private static final int NAMED_MAX = 2;
 
     @Override
-    public List<String> findDoubts(Connection connection, JobStore period, Plan plan) throws SQLException {
-        var released = new ReleasedPeriod(connection, period.table(), tables, period.run());
+    public List<Reason> findDoubts(Connection connection, JobStore period, Plan plan) throws SQLException {
+        var released = new ReleasedPeriod(connection, period, tables);
         String releasedSeal = released.readSeal();
         if (plan.sealFault() != null || releasedSeal == null || releasedSeal.equals(plan.seal())) {
             return List.of();
         }
-        SealedRows sealed = plan.sealed(connection, period.run(), period.run().split("/", 3)[2]);
-        Query amounts = sealed.amounts();
-        List<List<String>> rows = Dialect.query(connection, amounts.sql(), amounts.parameters());
-        if (rows.stream().anyMatch(row -> SealFaults.describe(row.get(0), 1, row.get(1)) != null)) {
+        SealedRows sealed = plan.sealedRows(connection, period);
+        List<Due> list = Due.readAll(connection, sealed.amounts());
+        if (list.stream().anyMatch(due -> due.findFault() != null)) {
             return List.of(); // The release refuses such a list.
         }
-        List<TransferBalance> standings = released.readStandings(plan, rows);
-        ReleasePreview preview = TransferBalance.previewOf(standings);
-        String moved = findMoved(standings, preview);
-        String overpayment = moved != null ? moved : findExcess(preview);
+        List<TransferBalance> balances = released.readBalances(plan, list);
+        ReleasePreview preview = TransferBalance.previewOf(balances);
+        Reason moved = findMoved(balances, preview);
+        Reason overpayment = moved != null ? moved : findExcess(preview);
         return Stream.of(overpayment, findCarried(released, sealed, preview)).filter(Objects::nonNull).toList();
     }
 
-    /** A paid payee has left the list, and an unpaid one gets more than before, as when two ids are merged. */
-    private static String findMoved(List<TransferBalance> standings, ReleasePreview preview) {
+    /** Finds a paid payee who has left the list while an unpaid one gets more, as when two ids are merged. */
+    private static Reason findMoved(List<TransferBalance> balances, ReleasePreview preview) {
         Set<String> remaining = new HashSet<>();
         Set<Payment> raised = new HashSet<>();
-        for (TransferBalance standing : standings) {
-            if (standing.sealed().amount().signum() > 0) {
-                remaining.add(standing.sealed().payee());
+        for (TransferBalance balance : balances) {
+            if (balance.sealed().amount().signum() > 0) {
+                remaining.add(balance.sealed().payee());
             }
-            if (standing.sealed().amount().compareTo(standing.released()) > 0) {
-                raised.add(standing.sealed());
+            if (balance.sealed().amount().compareTo(balance.released()) > 0) {
+                raised.add(balance.sealed());
             }
         }
         List<Payment> dropped =
@@ -66,48 +64,49 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
         if (dropped.isEmpty() || gaining.isEmpty()) {
             return null;
         }
-        return Say.REDO_OVERPAYS.of(describe(gaining), describe(dropped));
+        return Say.REDO_OVERPAYS.reason(describe(gaining), describe(dropped));
     }
 
-    /** With a new payee's money, more than the sealed total of a currency would have left. */
-    private static String findExcess(ReleasePreview preview) {
+    /** Finds a currency in which paying the new payees would bring the payments above the sealed total. */
+    private static Reason findExcess(ReleasePreview preview) {
         for (String currency : preview.added().stream().map(Payment::currency).distinct().toList()) {
             List<Payment> overpaid = inCurrency(preview.overpaid(), currency);
             if (totalOf(overpaid).compareTo(totalOf(inCurrency(preview.underpaid(), currency))) > 0) {
-                return Say.REDO_OVERPAYS.of(describe(inCurrency(preview.added(), currency)), describe(overpaid));
+                List<Payment> added = inCurrency(preview.added(), currency);
+                return Say.REDO_OVERPAYS.reason(describe(added), describe(overpaid));
             }
         }
         return null;
     }
 
     /**
-     * A payee was released with 0, and a later period that may have carried the amount has paid that payee. A seller
-     * without sales has 0 too. So it takes a sign of carrying: a condition in the sealed amount, such as a minimum, or
-     * a later period that is redone with this one.
+     * Finds a payee who was released with 0, and whom a later period has paid, perhaps with the amount carried forward.
+     * A seller without sales has 0 too, so the doubt needs a sign of carrying: a condition in the sealed amount, such
+     * as a minimum, or a later period that is redone with this one.
      */
-    private static String findCarried(ReleasedPeriod released, SealedRows sealed, ReleasePreview preview)
+    private static Reason findCarried(ReleasedPeriod released, SealedRows sealed, ReleasePreview preview)
             throws SQLException {
-        List<Payment> candidates = withSignIn(released, 0, preview.added());
+        List<Payment> candidates = releasedWithSign(released, 0, preview.added());
         if (candidates.isEmpty()) {
             return null;
         }
         for (ReleasedPeriod later : released.readLater()) {
             if (sealed.hasCondition() || later.isRedone()) {
-                List<Payment> carried = withSignIn(later, 1, candidates);
+                List<Payment> carried = releasedWithSign(later, 1, candidates);
                 if (!carried.isEmpty()) {
-                    return Say.REDO_PAYS_CARRIED.of(describe(carried), later.run());
+                    return Say.REDO_PAYS_CARRIED.reason(describe(carried), later.store().run());
                 }
             }
         }
         return null;
     }
 
-    /** The payments for whose payees the period has released an amount with that sign. */
-    private static List<Payment> withSignIn(ReleasedPeriod period, int sign, List<Payment> payments)
+    /** Selects the payments for whose payees the period has released an amount with that sign. */
+    private static List<Payment> releasedWithSign(ReleasedPeriod period, int sign, List<Payment> payments)
             throws SQLException {
         Map<String, BigDecimal> amounts = payments.isEmpty() ? Map.of() : period.readAmounts();
         return payments.stream().filter(payment -> {
-            BigDecimal amount = amounts.get(payment.reference().split("/", 4)[3]);
+            BigDecimal amount = amounts.get(TransferNames.Name.parse(payment.reference()).key());
             return amount != null && amount.signum() == sign;
         }).toList();
     }

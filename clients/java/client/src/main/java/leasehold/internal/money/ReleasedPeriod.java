@@ -1,6 +1,5 @@
 package leasehold.internal.money;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.math.BigDecimal;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -10,79 +9,83 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import leasehold.SealedList.Payment;
-import leasehold.internal.job.store.JobRow;
-import leasehold.internal.job.store.JobTable;
+import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
+import leasehold.internal.job.store.ReleaseNote;
 import leasehold.internal.link.Link;
 import leasehold.internal.money.ReleasedTables.Recorded;
+import leasehold.internal.money.TransferState.Bank;
+import leasehold.internal.money.TransferTables.Due;
 import leasehold.internal.text.Say;
 
-/** Reads what the releases of one period have copied and paid, in a connection's open transaction. */
-record ReleasedPeriod(Connection connection, JobTable jobs, ReleasedTables tables, String run) {
+/** Reads what the releases of one sealed period have copied and paid, in a connection's open transaction. */
+record ReleasedPeriod(Connection connection, JobStore store, ReleasedTables tables) {
     private static final Recorded NO_RECORD = new Recorded(TransferState.UNSENT, BigDecimal.ZERO);
 
-    /** The seal of the latest release. Null if there was none, or if this login may not know. */
+    /** Returns the seal of the latest release. It is null if there was none, or if this login may not read it. */
     String readSeal() throws SQLException {
         if (tables.canRead(connection)) {
-            return tables.readSeal(connection, run);
+            return tables.readSeal(connection, store.run());
         }
-        if (readRow(TransferNames.releasedOf(run)) != null) {
-            Link.LOG.warn(Say.TRANSFERS_UNREADABLE.of(run));
+        if (store.ofReleaseNote().readPeriod(connection) != null) {
+            Link.LOG.warn(Say.TRANSFERS_UNREADABLE.of(store.run()));
         }
         return null;
     }
 
     Map<String, BigDecimal> readAmounts() throws SQLException {
-        return tables.readAmounts(connection, run);
+        return tables.readAmounts(connection, store.run());
     }
 
-    /** Whether the period has been started over since its latest release, and does not have that seal again. */
+    /** Tells whether the period has been started over since its latest release, and does not have that seal again. */
     boolean isRedone() throws SQLException {
         String seal = readSeal();
-        return seal != null && !seal.equals(Plan.of(readRow(run)).seal());
+        return seal != null && !seal.equals(Plan.of(store.readPeriod(connection)).seal());
     }
 
-    /** The job's later periods that have been released, in order. */
+    /** Returns the job's later periods that have been released, in order. */
     List<ReleasedPeriod> readLater() throws SQLException {
-        String[] names = run.split("/", 3);
-        String prefix = names[0] + "/" + names[1] + "/";
-        return jobs.readFinished(connection, TransferNames.releasedOf(prefix)).keySet().stream().sorted()
-                .filter(period -> period.compareTo(names[2]) > 0)
-                .map(period -> new ReleasedPeriod(connection, jobs, tables, prefix + period)).toList();
+        JobStore job = store.ofRun(store.job());
+        Set<String> released = store.table().readFinished(connection, job.ofReleaseNote().run() + "/").keySet();
+        return released.stream()
+                .filter(period -> period.compareTo(store.periodName()) > 0)
+                .sorted()
+                .map(period -> new ReleasedPeriod(connection, job.ofPeriod(period), tables))
+                .toList();
     }
 
-    /** One for each transfer that the plan's sealed rows have, or that has a record, in the order of their names. */
-    List<TransferBalance> readStandings(Plan plan, List<List<String>> sealedRows) throws SQLException {
-        Map<String, BigDecimal> sealed = ReleasedTables.amountsIn(sealedRows);
+    /** Returns a balance for each transfer that is in the sealed list or has a record, in the order of their keys. */
+    List<TransferBalance> readBalances(Plan plan, List<Due> sealedList) throws SQLException {
+        Map<String, BigDecimal> sealed = ReleasedTables.amountsByKey(sealedList);
         Map<String, BigDecimal> released = readAmounts();
-        Map<String, Recorded> records = tables.readRecords(connection, run);
-        JsonNode earlierCurrencies = Plan.parse(readRow(TransferNames.releasedOf(run))).path("currencies");
+        Map<String, Recorded> records = tables.readRecords(connection, store.run());
+        List<String> currencies = ReleaseNote.of(store.ofReleaseNote().readPeriod(connection)).currencies();
         Set<String> keys = new TreeSet<>(sealed.keySet());
         keys.addAll(records.keySet());
-        List<TransferBalance> standings = new ArrayList<>();
+        List<TransferBalance> balances = new ArrayList<>();
         for (String key : keys) {
-            String currency = sealed.containsKey(key) ? TransferNames.currencyOf(key, plan) : endingOf(key, earlierCurrencies);
-            var payment = new Payment(run + "/" + key, TransferNames.payeeOf(key, currency),
-                    sealed.getOrDefault(key, BigDecimal.ZERO), currency);
-            Recorded recorded = records.getOrDefault(key, NO_RECORD);
-            BigDecimal before = released.getOrDefault(key, BigDecimal.ZERO);
-            BigDecimal amount = recorded.amount();
-            if (recorded.state().bank == TransferState.Bank.MAYBE && amount.signum() == 0) {
-                amount = before.signum() != 0 ? before : payment.amount(); // A restore has lost the amount.
-            }
-            standings.add(new TransferBalance(payment, before, recorded.state(), amount));
+            String currency = sealed.containsKey(key) ? TransferNames.currencyOf(key, plan) : endingOf(key, currencies);
+            BigDecimal amount = sealed.getOrDefault(key, BigDecimal.ZERO);
+            var payment = new Payment(store.run() + "/" + key, TransferNames.payeeOf(key, currency), amount, currency);
+            BigDecimal releasedAmount = released.getOrDefault(key, BigDecimal.ZERO);
+            balances.add(balanceOf(payment, releasedAmount, records.getOrDefault(key, NO_RECORD)));
         }
-        return standings;
+        return balances;
     }
 
-    private JobRow readRow(String name) throws SQLException {
-        return jobs.readPeriods(connection, List.of(name)).get(name);
+    private static TransferBalance balanceOf(Payment sealed, BigDecimal released, Recorded recorded) {
+        BigDecimal amount = recorded.amount();
+        if (recorded.state().bank == Bank.MAYBE && amount.signum() == 0) { // A restore has lost the amount.
+            amount = released.signum() != 0 ? released : sealed.amount();
+        }
+        return new TransferBalance(sealed, released, recorded.state(), amount);
     }
 
-    private static String endingOf(String key, JsonNode currencies) {
-        for (JsonNode currency : currencies) {
-            if (!currency.asText().isEmpty() && key.endsWith("/" + currency.asText())) {
-                return currency.asText();
+    /** Returns the currency with which a key of an earlier seal ends, or null. */
+    private static String endingOf(String key, List<String> currencies) {
+        for (String currency : currencies) {
+            if (!currency.equals(ReleaseNote.NO_CURRENCY) && key.endsWith("/" + currency)) {
+                return currency;
             }
         }
         return null;

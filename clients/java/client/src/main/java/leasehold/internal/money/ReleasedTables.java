@@ -9,18 +9,19 @@ import java.util.Locale;
 import java.util.Map;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.job.store.JobTable;
+import leasehold.internal.money.TransferTables.Due;
 
-/** The queries that read all transfers of a period, by the keys of {@link TransferNames}. The test kit replaces them. */
+/** The queries that read all transfers of a period, by their keys. The test kit replaces them. */
 public class ReleasedTables {
     /** The state of a transfer, and the amount that was sent or last tried. */
     public record Recorded(TransferState state, BigDecimal amount) {}
 
-    /** Whether the tables exist, and this login may read them. */
+    /** Tells whether the tables exist, and this login may read them. */
     public boolean canRead(Connection connection) throws SQLException {
         return canRead(connection, "leasehold_due") && canRead(connection, "leasehold_transfer");
     }
 
-    /** PostgreSQL is asked, because a failed statement would end its transaction. */
+    /** On PostgreSQL this asks the catalog, because a failed statement would end the transaction. */
     private static boolean canRead(Connection connection, String table) throws SQLException {
         if (Dialect.of(connection) == Dialect.POSTGRESQL) {
             String query = "SELECT 1 WHERE has_table_privilege(to_regclass(?), 'SELECT')";
@@ -37,14 +38,14 @@ public class ReleasedTables {
         }
     }
 
-    /** The seal of the latest release, or null. */
+    /** Returns the seal of the latest release, or null. */
     public String readSeal(Connection connection, String run) throws SQLException {
         return Dialect.value(connection, "SELECT min(seal) FROM leasehold_due WHERE run = ?", run);
     }
 
-    /** The amounts of the latest release. */
+    /** Returns the amounts of the latest release. */
     public Map<String, BigDecimal> readAmounts(Connection connection, String run) throws SQLException {
-        return amountsIn(Dialect.query(connection, "SELECT payee, amount FROM leasehold_due WHERE run = ?", run));
+        return amountsByKey(Due.readAll(connection, "SELECT payee, amount FROM leasehold_due WHERE run = ?", run));
     }
 
     public Map<String, Recorded> readRecords(Connection connection, String run) throws SQLException {
@@ -57,10 +58,9 @@ public class ReleasedTables {
         return records;
     }
 
-    /** Each row has a key and an amount. */
-    static Map<String, BigDecimal> amountsIn(List<List<String>> rows) {
+    static Map<String, BigDecimal> amountsByKey(List<Due> list) {
         Map<String, BigDecimal> amounts = new HashMap<>();
-        rows.forEach(row -> amounts.put(row.get(0), new BigDecimal(row.get(1))));
+        list.forEach(due -> amounts.put(due.payee(), new BigDecimal(due.amount())));
         return amounts;
     }
 }

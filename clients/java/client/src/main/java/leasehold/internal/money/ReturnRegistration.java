@@ -1,5 +1,6 @@
 package leasehold.internal.money;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -8,65 +9,101 @@ import java.util.Map;
 import leasehold.LeaseException;
 import leasehold.Outbox;
 import leasehold.internal.link.Wire;
-import leasehold.internal.money.TransferTables.Found;
 import leasehold.internal.text.Say;
 
-/** Stores a notice that the bank has returned a payment. A Sender decides what it means. */
-public record ReturnRegistration(Outbox outbox, TransferTables tables) {
-    public void record(Connection connection, String given, String bankId, String reason) throws SQLException {
+/** Stores a notice that the bank has returned a payment, and enqueues its transfer. A Sender decides what it means. */
+public record ReturnRegistration(Connection connection, Outbox outbox, TransferTables tables) {
+    private static final int QUOTED_CHARACTERS = 300;
+
+    /** If the reference is null or not a whole one, the payment is found by the bank's id. The reason may be null. */
+    public void record(String givenReference, String bankId, String reason) throws SQLException {
         if (bankId == null || bankId.isBlank()) {
             throw new IllegalArgumentException(Say.RETURN_WITHOUT_RECEIPT.of());
         }
+        boolean isWhole = givenReference != null && TransferNames.Name.parse(givenReference) != null;
+        String reference = isWhole ? givenReference : findReference(givenReference, bankId);
+        NamedPayment named = findTransfer(reference);
         String receipt = Wire.reason(bankId, TransferRow.NOTICE_ID_CHARACTERS);
-        boolean isWhole = given != null && given.split("/", 4).length == 4;
-        String reference = isWhole ? given : findReference(connection, given, bankId);
-        String[] names = reference.split("/", 4);
-        String run = String.join("/", List.of(names).subList(0, names.length - 1));
-        String seal = tables.readSeal(connection, run);
-        for (var reading : (seal == null ? Map.<String, Integer>of() : TransferNames.readingsOf(names[3])).entrySet()) {
-            String key = reading.getKey();
-            Found found = tables.read(connection, run, seal, key);
-            TransferRow row = found.row();
-            if (found.isOutdated()) {
-                throw new LeaseException(Say.RECORD_OUTDATED.of("a return"));
-            }
-            if (row == null) {
-                continue;
-            }
-            List<ReturnNotice> notices = tables.readNotices(connection, run, key);
-            List<ReturnNotice> known = notices.stream().filter(one -> one.receipt().equals(receipt)).toList();
-            int named = reading.getValue();
-            while (known.isEmpty() && ReturnNotice.isUpheld(named, notices)) {
-                named++;
-            }
-            boolean isLatest = known.isEmpty() && row.isNamedBy(receipt); // even if the caller has made the reference
-            int payment = isLatest ? row.payment() : named;
-            if (known.stream().noneMatch(one -> one.payment() >= payment)) {
-                String amount = found.due() == null || TransferNames.isZero(found.due()) ? row.amount() : found.due();
-                outbox.enqueue(connection, run + "/" + key, TransferNames.payloadOf(amount, seal, row.currency()),
-                        Duration.ZERO); // first, because a Sender locks in this order
-                tables.addNotice(connection, run, key, new ReturnNotice(payment, receipt, reason == null || reason.isEmpty()
-                        ? "" : Wire.reason(reason, TransferTables.DETAIL_CHARACTERS), false, TransferState.RETURNED));
-            }
+        List<ReturnNotice> notices = tables.readNotices(connection, named.run, named.key);
+        int payment = choosePayment(named, receipt, notices);
+        boolean isRepeated =
+                notices.stream().anyMatch(notice -> notice.receipt().equals(receipt) && notice.payment() >= payment);
+        if (isRepeated) {
             return;
         }
-        throw new IllegalArgumentException(Say.RETURN_OF_UNKNOWN.of("'" + Wire.reason(reference, 300) + "'"));
+        enqueue(named); // The outbox comes before the record, because a Sender locks them in this order.
+        var notice = new ReturnNotice(payment, receipt, shorten(reason), false, TransferState.RETURNED);
+        tables.addNotice(connection, named.run, named.key, notice);
     }
 
-    private String findReference(Connection connection, String given, String bankId) throws SQLException {
-        if (tables.read(connection, "", "", "").isOutdated()) {
-            throw new LeaseException(Say.RECORD_OUTDATED.of("a return"));
+    /** The payment that a reference names, with what the tables have of its transfer. */
+    private record NamedPayment(String run, String key, int number, String seal, StoredTransfer stored) {}
+
+    private NamedPayment findTransfer(String reference) throws SQLException {
+        var name = TransferNames.Name.parse(reference);
+        String seal = tables.readSeal(connection, name.run());
+        if (seal != null) {
+            for (var reading : TransferNames.readingsOf(name.key()).entrySet()) {
+                StoredTransfer stored = tables.read(connection, name.run(), seal, reading.getKey());
+                if (stored.hasOldSchema()) {
+                    throw oldSchemaError();
+                }
+                if (stored.row() != null) {
+                    return new NamedPayment(name.run(), reading.getKey(), reading.getValue(), seal, stored);
+                }
+            }
+        }
+        throw new IllegalArgumentException(Say.RETURN_OF_UNKNOWN.of(quote(reference)));
+    }
+
+    /** Returns the number under which the record has the payment that the notice is about. */
+    private static int choosePayment(NamedPayment named, String receipt, List<ReturnNotice> notices) {
+        if (notices.stream().anyMatch(notice -> notice.receipt().equals(receipt))) {
+            return named.number;
+        }
+        TransferRow row = named.stored.row();
+        if (row.wasPaidWithId(receipt)) {
+            return row.payment(); // The id counts for more, because the caller may have built the reference itself.
+        }
+        int payment = named.number;
+        while (ReturnNotice.isUpheld(payment, notices)) {
+            payment++;
+        }
+        return payment;
+    }
+
+    private void enqueue(NamedPayment named) throws SQLException {
+        TransferRow row = named.stored.row();
+        String amount = named.stored.isAnythingDue() ? named.stored.due() : row.amount();
+        JsonNode payload = TransferNames.payloadOf(amount, named.seal, row.currency());
+        outbox.enqueue(connection, named.run + "/" + named.key, payload, Duration.ZERO);
+    }
+
+    private String findReference(String givenReference, String bankId) throws SQLException {
+        if (tables.hasOldSchema(connection)) {
+            throw oldSchemaError();
         }
         String receipt = Wire.reason(bankId, TransferTables.RECEIPT_CHARACTERS);
         Map<String, Integer> payments = tables.findPayments(connection, receipt);
         if (payments.isEmpty()) {
-            String reference = given == null ? "null" : "'" + Wire.reason(given, 300) + "'";
-            throw new IllegalArgumentException(Say.RETURN_OF_UNKNOWN_ID.of(reference, "'" + receipt + "'"));
+            throw new IllegalArgumentException(Say.RETURN_OF_UNKNOWN_ID.of(quote(givenReference), "'" + receipt + "'"));
         }
         if (payments.size() > 1) {
             throw new IllegalArgumentException(Say.RETURN_OF_SEVERAL.of("'" + receipt + "'"));
         }
         Map.Entry<String, Integer> only = payments.entrySet().iterator().next();
         return TransferNames.referenceOf(only.getKey(), only.getValue());
+    }
+
+    private static LeaseException oldSchemaError() {
+        return Say.RECORD_OUTDATED.reason("a return").toException();
+    }
+
+    private static String shorten(String reason) {
+        return reason == null || reason.isEmpty() ? "" : Wire.reason(reason, TransferTables.DETAIL_CHARACTERS);
+    }
+
+    private static String quote(String reference) {
+        return reference == null ? "null" : "'" + Wire.reason(reference, QUOTED_CHARACTERS) + "'";
     }
 }

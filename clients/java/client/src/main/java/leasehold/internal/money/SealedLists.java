@@ -1,62 +1,80 @@
 package leasehold.internal.money;
 
 import java.math.BigDecimal;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicReference;
 import leasehold.ReleasePreview;
 import leasehold.SealedList;
+import leasehold.SealedList.Payment;
 import leasehold.UnsendableException;
 import leasehold.internal.basis.Query;
-import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.job.seal.SealFaults;
 import leasehold.internal.job.seal.SealedRows;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
+import leasehold.internal.money.TransferTables.Due;
 import leasehold.internal.text.Say;
 
-/** Reads whom a sealed period pays. */
+/** Reads whom a sealed period pays, for the person who approves it. */
 public final class SealedLists {
     private SealedLists() {}
 
-    /** Null unless the period has finished. The rows are compared twice, because they are in no snapshot. */
-    public static SealedList read(JobStore ofJob, ReleasedTables tables, String period) {
-        String run = ofJob.run() + "/" + period;
-        Plan plan = ofJob.readFinishedPlan(period);
+    /** Returns null unless the period has finished. */
+    public static SealedList read(JobStore job, ReleasedTables tables, String period) {
+        Plan plan = job.readFinishedPlan(period);
         if (plan == null) {
             return null;
         }
-        if (plan.seal() == null) {
-            throw new UnsendableException(Say.UNSEALED.of(run));
-        }
-        List<List<String>> rows = new ArrayList<>();
-        var preview = new AtomicReference<ReleasePreview>();
-        ofJob.transact(null, open -> {
-            SealedRows sealed = plan.sealed(open.connection(), run, period);
-            Release.refuseIf(run, SealFaults.find(sealed));
-            Query amounts = sealed.amounts();
-            String before = sealed.digest(amounts);
-            rows.addAll(Dialect.query(open.connection(), amounts.sql(), amounts.parameters()));
-            if (!before.equals(plan.seal()) || !before.equals(sealed.digest(amounts))) {
-                throw new UnsendableException(Say.SEAL_BROKEN.of(run, sealed.table));
-            }
-            rows.forEach(row -> Release.refuseIf(run, SealFaults.describe(row.get(0), 1, row.get(1))));
-            var released = new ReleasedPeriod(open.connection(), ofJob.table(), tables, run);
-            if (released.readSeal() != null) {
-                preview.set(TransferBalance.previewOf(released.readStandings(plan, rows)));
-            }
+        JobStore store = job.ofPeriod(period);
+        requireSeal(store.run(), plan);
+        List<Due> list = new ArrayList<>();
+        ReleasePreview preview = job.query(connection -> {
+            list.addAll(readCompared(connection, store, plan));
+            var released = new ReleasedPeriod(connection, store, tables);
+            return released.readSeal() == null ? null : TransferBalance.previewOf(released.readBalances(plan, list));
         });
-        List<SealedList.Payment> all = rows.stream()
-                .sorted(Comparator.comparing(row -> row.get(0))).map(row -> {
-                    String currency = TransferNames.currencyOf(row.get(0), plan);
-                    return new SealedList.Payment(run + "/" + row.get(0), TransferNames.payeeOf(row.get(0), currency),
-                            new BigDecimal(row.get(1)), currency);
-                }).toList();
-        List<String> warnings = plan.hasUncomparedCommits() ? List.of(Say.UNCOMPARED_COMMITS.of(ofJob.run()))
-                : List.of();
-        return new SealedList(period, plan.seal(), all.stream().filter(one -> one.amount().signum() > 0).toList(),
-                all.stream().filter(one -> one.amount().signum() < 0).toList(), preview.get(),
-                plan.toResult(period).doubts(), warnings);
+        list.sort(Comparator.comparing(Due::payee));
+        List<Payment> all = list.stream().map(due -> paymentOf(store.run(), plan, due)).toList();
+        List<Payment> positives = all.stream().filter(payment -> payment.amount().signum() > 0).toList();
+        List<Payment> negatives = all.stream().filter(payment -> payment.amount().signum() < 0).toList();
+        List<String> doubts = plan.toResult(period).doubts();
+        List<String> warnings = plan.hasUncomparedCommits() ? List.of(Say.UNCOMPARED_COMMITS.of(job.run())) : List.of();
+        return new SealedList(period, plan.seal(), positives, negatives, preview, doubts, warnings);
+    }
+
+    static void requireSeal(String run, Plan plan) {
+        if (plan.seal() == null) {
+            throw Say.UNSEALED.reason(run).toException(UnsendableException::new);
+        }
+    }
+
+    /** Throws unless the fault, which comes from {@link SealFaults}, is null. */
+    static void requireNoFault(String run, String fault) {
+        if (fault != null) {
+            throw Say.UNSENDABLE.reason(run, fault).toException(UnsendableException::new);
+        }
+    }
+
+    /** The rows are in no snapshot, so they are compared with the seal both before and after they are read. */
+    private static List<Due> readCompared(Connection connection, JobStore store, Plan plan) throws SQLException {
+        SealedRows rows = plan.sealedRows(connection, store);
+        requireNoFault(store.run(), SealFaults.find(rows));
+        Query amounts = rows.amounts();
+        String before = rows.digest(amounts);
+        List<Due> list = Due.readAll(connection, amounts);
+        if (!before.equals(plan.seal()) || !before.equals(rows.digest(amounts))) {
+            throw Say.SEAL_BROKEN.reason(store.run(), rows.table).toException(UnsendableException::new);
+        }
+        list.forEach(due -> requireNoFault(store.run(), due.findFault()));
+        return list;
+    }
+
+    private static Payment paymentOf(String run, Plan plan, Due due) {
+        String currency = TransferNames.currencyOf(due.payee(), plan);
+        String payee = TransferNames.payeeOf(due.payee(), currency);
+        return new Payment(run + "/" + due.payee(), payee, new BigDecimal(due.amount()), currency);
     }
 }

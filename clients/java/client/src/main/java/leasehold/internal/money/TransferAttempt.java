@@ -1,6 +1,5 @@
 package leasehold.internal.money;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.math.BigDecimal;
 import java.sql.Connection;
@@ -11,26 +10,25 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
 import leasehold.BankUnavailableException;
 import leasehold.Item;
 import leasehold.LeaseException;
 import leasehold.LeaseLostException;
-import leasehold.Sender;
 import leasehold.Transfer;
 import leasehold.TransferCancelledException;
 import leasehold.TransferRefusedException;
-import leasehold.internal.basis.Digests;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.job.checks.PaidMarksCheck;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
+import leasehold.internal.job.store.ReleaseNote;
 import leasehold.internal.job.store.RowState;
 import leasehold.internal.link.Wire;
 import leasehold.internal.money.TransferDecision.Answer;
-import leasehold.internal.money.TransferDecision.Call;
-import leasehold.internal.money.TransferDecision.Step;
-import leasehold.internal.money.TransferTables.Found;
+import leasehold.internal.money.TransferState.Bank;
+import leasehold.internal.money.TransferStep.Call;
 import leasehold.internal.text.Say;
 
 /** One attempt at a transfer: it reads the facts, and carries out the steps that {@link TransferDecision} gives. */
@@ -38,8 +36,8 @@ public final class TransferAttempt {
     private static final long DELAY_MAX_S = 300;
     private static final long HOLD_FIRST_S = 2;
     private static final long HOLD_MAX_S = 900;
-    private static final long WAIT_S = 10;
-    /** The bank's clock may be behind ours. */
+    private static final long DATABASE_DELAY_S = 10;
+    /** A lookup goes back this much further, because the bank's clock may be behind ours. */
     private static final long CLOCK_MARGIN_S = 300;
     private static final Map<TransferState, String> REASONS = Map.of(
             TransferState.REFUSED, Say.TRANSFER_REFUSED.of(),
@@ -53,74 +51,62 @@ public final class TransferAttempt {
             TransferState.WAITING, Say.TRANSFER_ENQUEUED_AGAIN.of(),
             TransferState.FAILED, Say.TRANSFER_NOT_FROM_OUTBOX.of());
 
-    /** What the application has declared. {@code find} and {@code payee} may be null, and {@code keysLastS} 0. */
-    public record Options(Sender.BankCall send, Sender.DatedLookup find, Sender.Hold hold, Sender.Recorder recorder,
-            Sender.ReturnRecorder returned, long keysLastS, String payee) {}
-
-    /**
-     * An item with a delay is put off, and a sent one finishes. Any other fails for good.
-     *
-     * @param report the coordinator's copy of the record, or null
-     */
-    public record End(TransferState state, String reason, long delayS, int payment, boolean isDue, JsonNode report) {}
-
-    private static final class OtherPayee extends RuntimeException {
-        OtherPayee(String message) {
+    private static final class PayeeChangedException extends RuntimeException {
+        PayeeChangedException(String message) {
             super(message);
         }
     }
 
     private final Item item;
-    /** That of the sealed period. */
-    private final JobStore history;
+    private final JobStore sealedPeriod;
     private final OutboxTable outbox;
     private final TransferTables tables;
-    private final Options options;
+    private final SenderOptions options;
     private final String key;
-    /** As the database has it, or null. */
+    /** The record as the database has it, or null if there is none. */
     private TransferRow stored;
-    private boolean isOutdated;
+    private boolean hasOldSchema;
     private String seal;
-    private JsonNode releaseNote;
+    private ReleaseNote releaseNote;
     private TransferDecision decision;
-    private Step step;
-    /** Whether the step's call of {@code hold} has begun, and has not returned. */
-    private boolean isHolding;
-    /** Why the item is put off, without the user's text. */
-    private String failure = Say.HELD_WHILE_OPEN.of();
-    /** Which of the user's functions has failed and where, or null. */
-    private String raised;
+    private TransferStep step;
+    /** This stays set if {@code hold} throws, which tells its error from one of the Sender's own statements. */
+    private boolean isInHold;
+    /** The coordinator gets this text if the item is put off. It never quotes the application. */
+    private String reasonToWait = Say.HELD_WHILE_OPEN.of();
+    /** This says which of the application's functions has failed, and where. It is null if none has. */
+    private String failedCall;
 
-    public TransferAttempt(Item item, JobStore history, TransferTables tables, Options options) {
+    public TransferAttempt(Item item, JobStore sealedPeriod, TransferTables tables, SenderOptions options) {
         this.item = item;
-        this.history = history;
+        this.sealedPeriod = sealedPeriod;
         this.tables = tables;
         this.options = options;
-        outbox = history.backend().outboxTable();
-        key = item.name().split("/", 4)[3];
+        outbox = sealedPeriod.hooks().outboxTable();
+        key = TransferNames.Name.parse(item.name()).key();
     }
 
-    public End run() {
+    public TransferOutcome run() {
         try {
             begin();
             while (step.call() != null) {
-                step = step.call() == Call.FIND || step.call() == Call.SEND ? askBank() : askApplication();
-                if (!step.books() && step.row() != null && !step.row().equals(stored)) {
-                    history.transact(item, open -> write(open.connection(), step.row()));
+                step = step.callsBank() ? askBank() : askApplication();
+                if (!step.isBooking() && step.row() != null && !step.row().equals(stored)) {
+                    sealedPeriod.transact(item, transaction -> write(transaction.connection(), step.row()));
                 }
             }
             return end();
-        } catch (OtherPayee refusal) {
-            return new End(TransferState.FAILED, refusal.getMessage(), 0, 1, true, null);
+        } catch (PayeeChangedException refusal) {
+            return TransferOutcome.failed(refusal.getMessage());
         } catch (LeaseLostException lost) {
             throw lost;
-        } catch (RuntimeException error) { // its own statements, which carry nothing of the user's
-            String reason = "its record cannot be used: " + error.toString().lines().findFirst().orElse("");
-            return new End(TransferState.WAITING, reason, WAIT_S, 1, true, null);
+        } catch (RuntimeException error) { // One of the Sender's own statements has failed, so it may be quoted.
+            String firstLine = error.toString().lines().findFirst().orElse("");
+            return TransferOutcome.putOff("its record cannot be used: " + firstLine, DATABASE_DELAY_S);
         }
     }
 
-    private End end() {
+    private TransferOutcome end() {
         TransferRow row = Objects.requireNonNullElse(step.row(), TransferRow.NONE);
         ObjectNode report = null;
         if (item.payload().has("transfer") && step.end() != TransferState.FAILED) {
@@ -129,117 +115,140 @@ public final class TransferAttempt {
         }
         String reason = REASONS.get(step.end());
         long delayS = 0;
-        if (step.end() == TransferState.WAITING && step != TransferDecision.ENQUEUE_AGAIN) {
-            reason = failure;
-            delayS = doubled(1, row.failures() - 1, DELAY_MAX_S);
+        if (step.end() == TransferState.WAITING && step != TransferStep.ENQUEUE_AGAIN) {
+            reason = reasonToWait;
+            delayS = backoff(1, row.failures() - 1, DELAY_MAX_S);
         } else if (step.end() == TransferState.REFUSED && new BigDecimal(row.amount()).signum() < 0) {
             reason = Say.AMOUNT_NEGATIVE.of();
-        } else if (step.end() == TransferState.DROPPED && decision.remembered().isStopped()) {
+        } else if (step.end() == TransferState.DROPPED && decision.facts().coordinator().isStopped()) {
             reason = Say.TRANSFER_STOPPED.of();
         }
-        return new End(step.end(), reason, delayS, row.payment(), step.row() != null, report);
+        boolean isDue = step.row() != null;
+        return new TransferOutcome(step.end(), reason, delayS, row.payment(), isDue, report);
     }
 
     /** Takes the record over. {@code hold} is asked in the same transaction, so a held transfer is never begun. */
     private void begin() {
         try {
-            history.transact(item, open -> {
-                TransferRow row = read(open.connection());
-                step = decision.begin(row.of(item.fence(), item.generation()));
-                step = step.call() == Call.HOLD ? hold(open.connection()) : step;
-                takeOver(open.connection(), step);
+            sealedPeriod.transact(item, transaction -> {
+                TransferRow row = read(transaction.connection());
+                step = decision.begin(row.takenOverBy(item.fence(), item.generation()));
+                if (step.call() == Call.HOLD) {
+                    step = hold(transaction.connection());
+                }
+                takeOver(transaction.connection(), step);
             });
         } catch (RuntimeException error) {
-            if (!isHolding || error instanceof LeaseLostException) {
+            if (!isInHold || error instanceof LeaseLostException) {
                 throw error;
             }
-            step = fail(Answer.ERROR, error);
-            history.transact(item, open -> takeOver(open.connection(), step));
+            step = afterError(Answer.ERROR, error);
+            sealedPeriod.transact(item, transaction -> takeOver(transaction.connection(), step));
         }
     }
 
+    /** Reads all facts, makes the {@link #decision} from them, and returns the transfer's record. */
     private TransferRow read(Connection connection) throws SQLException {
-        String run = history.run();
         boolean isInOutbox = outbox.lockOne(connection, item.kind(), item.name());
-        Map<String, JobRow> rows = history.table().readPeriods(connection, List.of(run, TransferNames.releasedOf(run)));
-        Plan plan = Plan.of(rows.containsKey(run) && rows.get(run).is(RowState.Period.FINISHED) ? rows.get(run) : null);
-        JsonNode released = Plan.parse(rows.get(TransferNames.releasedOf(run)));
-        releaseNote = released;
-        seal = Objects.toString(plan.seal(), "");
-        Found found = tables.read(connection, run, seal, key);
-        stored = found.row();
-        isOutdated = found.isOutdated();
+        Plan plan = readPeriod(connection);
+        StoredTransfer transfer = tables.read(connection, sealedPeriod.run(), seal, key);
+        stored = transfer.row();
+        hasOldSchema = transfer.hasOldSchema();
         TransferRow row = Objects.requireNonNullElse(stored, TransferRow.NONE);
         if (row.fence() > item.fence()) {
             throw new LeaseLostException(item + " has a successor", null);
         }
-        if (isOutdated && options.keysLastS > 0) {
-            throw new LeaseException(Say.RECORD_OUTDATED.of("keysLast"));
+        if (hasOldSchema && options.keysLastS > 0) {
+            throw Say.RECORD_OUTDATED.reason("keysLast").toException();
         }
-        if (options.payee != null && (row.state() != TransferState.SENT || found.isNoticed())) {
-            requirePayee(plan.json().path("sealing"));
-            requirePayee(released);
+        if (options.payee != null && (row.state() != TransferState.SENT || transfer.hasNotices())) {
+            requirePayee(plan.payeeColumn());
+            requirePayee(releaseNote.payeeColumn());
         }
+
         String currency = TransferNames.currencyOf(key, plan);
-        boolean isPayable = found.due() != null && !TransferNames.isZero(found.due())
-                && row.state().bank != TransferState.Bank.YES;
-        var remembered = new CoordinatorRecord(item.payload().path("transfer"));
-        boolean hasFind = options.find != null;
-        Long now = hasFind || options.keysLastS > 0 ? (Long) tables.readClock(connection) : null;
-        List<ReturnNotice> notices = found.isNoticed() ? tables.readNotices(connection, run, key) : List.of();
-        List<String> others = isPayable ? TransferNames.siblings(key, currency, released) : List.of();
-        decision = new TransferDecision(found.due(), currency, isInOutbox, remembered.isRetryAfter(row.fence()), hasFind,
-                options.keysLastS, now, notices, findPaidOtherwise(connection, others), remembered);
+        BankMemory bank = readBankMemory(connection);
+        List<ReturnNotice> notices =
+                transfer.hasNotices() ? tables.readNotices(connection, sealedPeriod.run(), key) : List.of();
+        boolean isPayable = transfer.isAnythingDue() && row.state().bank != Bank.YES;
+        String paidInOtherCurrency = isPayable ? findPaidInOtherCurrency(connection, currency) : null;
+        var coordinator = new CoordinatorRecord(item.payload().path("transfer"));
+        var facts = new TransferFacts(transfer.due(), currency, isInOutbox, notices, paidInOtherCurrency, coordinator);
+        decision = new TransferDecision(facts, bank, coordinator.isRetryAfter(row.fence()));
+
         if (row.fence() == 0 && row.currency() == null && key.contains("/")) {
-            return row.owing(row.amount(), currency); // leasectl may not have known the currency.
+            return row.withAmount(row.amount(), currency); // leasectl may not have known the currency.
         }
         return row;
     }
 
-    private void requirePayee(JsonNode declared) {
-        String column = declared.path("payee").textValue();
+    /** Reads the period's seal and release note. Returns its plan, which is empty unless the period is finished. */
+    private Plan readPeriod(Connection connection) throws SQLException {
+        String noteRun = sealedPeriod.ofReleaseNote().run();
+        Map<String, JobRow> rows = sealedPeriod.table().readPeriods(connection, List.of(sealedPeriod.run(), noteRun));
+        JobRow period = rows.get(sealedPeriod.run());
+        Plan plan = period != null && period.is(RowState.Period.FINISHED) ? Plan.of(period) : Plan.EMPTY;
+        releaseNote = ReleaseNote.of(rows.get(noteRun));
+        seal = Objects.toString(plan.seal(), "");
+        return plan;
+    }
+
+    private BankMemory readBankMemory(Connection connection) throws SQLException {
+        boolean hasLookup = options.find != null;
+        Long now = null;
+        if (hasLookup || options.keysLastS > 0) {
+            now = tables.readClock(connection);
+        }
+        return new BankMemory(hasLookup, options.keysLastS, now);
+    }
+
+    private void requirePayee(String column) {
         if (column != null && !TransferNames.isSameColumn(column, options.payee)) {
-            throw new OtherPayee(Say.PAYEE_CHANGED.of(history.run(), column, options.payee));
+            throw new PayeeChangedException(Say.PAYEE_CHANGED.of(sealedPeriod.run(), column, options.payee));
         }
     }
 
-    private String findPaidOtherwise(Connection connection, List<String> keys) throws SQLException {
-        for (String other : keys) {
-            Found found = tables.read(connection, history.run(), seal, other);
-            if (found.row() != null && found.row().state().bank != TransferState.Bank.NO && new BigDecimal(
-                    Objects.toString(found.due(), "0")).compareTo(new BigDecimal(found.row().amount())) != 0) {
-                return found.row().describeAmount();
+    /** A redo may have moved a paid payee to this currency. Returns that payment's amount and currency, or null. */
+    private String findPaidInOtherCurrency(Connection connection, String currency) throws SQLException {
+        for (String otherKey : TransferNames.keysInOtherCurrencies(key, currency, releaseNote)) {
+            StoredTransfer other = tables.read(connection, sealedPeriod.run(), seal, otherKey);
+            if (other.mayBePaidWrongly()) {
+                return other.row().describeAmount();
             }
         }
         return null;
     }
 
-    private void takeOver(Connection connection, Step next) throws SQLException {
+    /** Writes what must have committed before the step: the record, and the transfer's row in the outbox. */
+    private void takeOver(Connection connection, TransferStep next) throws SQLException {
         if (next.row() != null) {
-            outbox.beginOne(connection, item.kind(), item.name()); // which makes the commit durable
+            outbox.beginOne(connection, item.kind(), item.name()); // This also makes the commit durable.
             write(connection, next.row());
         }
-        if (next == TransferDecision.ENQUEUE_AGAIN) {
+        if (next == TransferStep.ENQUEUE_AGAIN) {
             outbox.store(connection, item.kind(), List.of(item.name()), nextPayload(), Duration.ZERO);
         }
-        if (next.end() == TransferState.HELD) { // its item ends, so it takes no place among the forwarder's open rows
-            Duration delay = Duration.ofSeconds(doubled(HOLD_FIRST_S, stored.failures(), HOLD_MAX_S));
+        if (next.end() == TransferState.HELD) {
+            // The item ends and is enqueued anew, so that it takes no place among the forwarder's open rows.
+            Duration delay = Duration.ofSeconds(backoff(HOLD_FIRST_S, stored.failures(), HOLD_MAX_S));
             outbox.store(connection, item.kind(), List.of(item.name()), nextPayload().put("held", true), delay);
         }
     }
 
-    /** While no amount is due, it repeats the present one. */
+    /** Returns the payload for enqueuing the transfer again. While no amount is due, it repeats the present one. */
     private ObjectNode nextPayload() {
-        if (decision.due() == null) {
-            ObjectNode last = item.payload().deepCopy();
-            return last.retain("amount", "seal", "currency");
+        String due = decision.facts().due();
+        if (due == null) {
+            ObjectNode present = item.payload().deepCopy();
+            return present.retain("amount", "seal", "currency");
         }
-        return TransferNames.payloadOf(decision.due(), seal, TransferNames.isZero(decision.due()) ? null : decision.currency());
+        String currency = TransferNames.isZero(due) ? null : decision.facts().currency();
+        return TransferNames.payloadOf(due, seal, currency);
     }
 
-    private Step hold(Connection connection) throws Exception {
-        Step next;
-        isHolding = true;
+    private TransferStep hold(Connection connection) throws Exception {
+        TransferStep next;
+        isInHold = true;
         try {
             String reason = options.hold.reason(connection, transfer());
             if (reason != null && reason.isEmpty()) {
@@ -249,112 +258,132 @@ public final class TransferAttempt {
         } catch (TransferCancelledException cancelled) {
             next = decision.after(step, Answer.CANCELLED, detailOf(cancelled));
         }
-        isHolding = false;
+        isInHold = false;
         return next;
     }
 
-    private Step askBank() {
-        boolean isSending = step.call() == Call.SEND;
-        if (isSending) {
-            item.check();
-        }
+    private TransferStep askBank() {
+        return step.call() == Call.SEND ? send() : find();
+    }
+
+    private TransferStep send() {
+        item.check();
         String receipt;
         try {
-            receipt = receiptOf(isSending ? options.send.call(transfer())
-                    : options.find.find(transfer(), earliestSend()));
+            receipt = receiptOf(options.send.call(transfer()));
+        } catch (LeaseLostException lost) {
+            throw lost;
+        } catch (TransferRefusedException refusal) {
+            return decision.after(step, Answer.REFUSED, detailOf(refusal));
+        } catch (BankUnavailableException unavailable) {
+            return afterError(unavailable.needsNewKey() ? Answer.NEW_KEY : Answer.UNAVAILABLE, unavailable);
+        } catch (Exception error) {
+            return afterError(Answer.ERROR, error);
+        }
+        return decision.after(step, Answer.OK, receipt);
+    }
+
+    private TransferStep find() {
+        String receipt;
+        try {
+            receipt = receiptOf(options.find.find(transfer(), earliestSend()));
         } catch (LeaseLostException lost) {
             throw lost;
         } catch (Exception error) {
-            if (isSending && error instanceof BankUnavailableException unavailable && unavailable.needsNewKey()) {
-                return fail(Answer.NEW_KEY, error);
-            }
-            return isSending && error instanceof TransferRefusedException
-                    ? decision.after(step, Answer.REFUSED, detailOf(error))
-                    : fail(error instanceof BankUnavailableException ? Answer.UNAVAILABLE : Answer.ERROR, error);
+            return afterError(Answer.ERROR, error);
         }
-        return decision.after(step, receipt != null || isSending ? Answer.OK : Answer.NONE, receipt);
+        return decision.after(step, receipt == null ? Answer.NOT_FOUND : Answer.OK, receipt);
     }
 
     private Instant earliestSend() {
-        long keyedAt = Objects.requireNonNullElse(step.row().keyedAt(), decision.now());
-        return Instant.ofEpochSecond(Math.min(keyedAt, decision.remembered().sendableSince()) - CLOCK_MARGIN_S);
+        long keyedAt = Objects.requireNonNullElse(step.row().keyedAt(), decision.bank().now());
+        long sendableSince = decision.facts().coordinator().sendableSince();
+        return Instant.ofEpochSecond(Math.min(keyedAt, sendableSince) - CLOCK_MARGIN_S);
     }
 
-    private Step askApplication() {
-        TransferRow last = stored;
-        Step[] next = {null};
+    /** Calls {@code hold}, {@code record} or {@code returned}, in one transaction with the change of the record. */
+    private TransferStep askApplication() {
+        TransferRow committed = stored;
         try {
-            Runnable transaction = () -> history.transact(item, open -> {
-                if (step.books()) {
-                    book(open.connection());
-                    open.flush();
-                } else {
-                    next[0] = hold(open.connection());
-                    takeOver(open.connection(), next[0]);
-                }
-            });
+            if (step.call() == Call.HOLD) {
+                return holdAndTakeOver();
+            }
             if (step.call() == Call.RECORD) {
-                PaidMarksCheck.watching(history, key, releaseNote, transaction);
+                PaidMarksCheck.observe(sealedPeriod, key, releaseNote, this::book);
             } else {
-                transaction.run();
+                book();
             }
         } catch (LeaseLostException lost) {
             throw lost;
         } catch (RuntimeException error) {
-            stored = last;
-            return fail(Answer.ERROR, error);
+            stored = committed;
+            return afterError(Answer.ERROR, error);
         }
-        return step.books() ? decision.after(step, Answer.OK, null) : next[0];
+        return decision.after(step, Answer.OK, null);
     }
 
-    private void book(Connection connection) throws Exception {
-        write(connection, decision.booked(step));
-        if (step.call() == Call.RECORD) {
-            options.recorder.record(connection, transfer(), step.row().receipt());
-        } else {
-            options.returned.record(connection, transfer(), decision.noticeOf(step.row()).reason());
-        }
+    private TransferStep holdAndTakeOver() {
+        var next = new AtomicReference<TransferStep>();
+        sealedPeriod.transact(item, transaction -> {
+            next.set(hold(transaction.connection()));
+            takeOver(transaction.connection(), next.get());
+        });
+        return next.get();
+    }
+
+    private void book() {
+        sealedPeriod.transact(item, transaction -> {
+            Connection connection = transaction.connection();
+            write(connection, decision.rowAfterBooking(step));
+            if (step.call() == Call.RECORD) {
+                options.recorder.record(connection, transfer(), step.row().receipt());
+            } else {
+                options.returned.record(connection, transfer(), decision.findNotice(step.row()).reason());
+            }
+            transaction.flush();
+        });
     }
 
     /** The error's text may have an account number, so only the application's database gets it. */
-    private Step fail(Answer answer, Exception error) {
+    private TransferStep afterError(Answer answer, Exception error) {
         String place = error.getStackTrace().length == 0 ? "" : " at " + error.getStackTrace()[0];
-        raised = step.call().name().toLowerCase(Locale.ROOT) + " raised " + error.getClass().getSimpleName() + place;
-        failure = raised + "; until the next attempt, its record has the message";
-        Step next = decision.after(step, answer, detailOf(error));
-        if (error instanceof InterruptedException) { // whose flag would keep a pool from lending a connection
-            history.transact(item, open -> write(open.connection(), next.row()));
+        String function = step.call().name().toLowerCase(Locale.ROOT);
+        failedCall = function + " raised " + error.getClass().getSimpleName() + place;
+        reasonToWait = failedCall + "; until the next attempt, its record has the message";
+        TransferStep next = decision.after(step, answer, detailOf(error));
+        if (error instanceof InterruptedException) {
+            // The record is written first, because a pool lends no connection to an interrupted thread.
+            sealedPeriod.transact(item, transaction -> write(transaction.connection(), next.row()));
             Thread.currentThread().interrupt();
         }
         return next;
     }
 
-    /** The key has the form of a random UUID, which some banks require. */
+    /** Returns the present payment as the application's functions see it. */
     private Transfer transfer() {
         TransferRow row = step.row();
         String reference = TransferNames.referenceOf(item.name(), row.payment());
-        String hex = Digests.hash(row.keyNumber() + " " + reference);
-        String uuid = String.join("-", hex.substring(0, 8), hex.substring(8, 12), "4" + hex.substring(13, 16),
-                "89ab".charAt(Character.digit(hex.charAt(16), 16) % 4) + hex.substring(17, 20), hex.substring(20, 32));
-        return new Transfer(reference, item.name().split("/", 4)[2], TransferNames.payeeOf(key, row.currency()),
-                new BigDecimal(row.amount()), uuid);
+        String payee = TransferNames.payeeOf(key, row.currency());
+        String idempotencyKey = TransferNames.idempotencyKeyOf(reference, row.keyNumber());
+        return new Transfer(reference, sealedPeriod.periodName(), payee, new BigDecimal(row.amount()), idempotencyKey);
     }
 
     private void write(Connection connection, TransferRow next) throws SQLException {
-        if (!tables.write(connection, history.run(), key, stored, next, isOutdated)) {
-            if (raised != null) { // A hook or a lost reply can fail a transaction after its commit.
-                throw new LeaseException(raised + ", perhaps in a hook after its commit; the next attempt goes on");
+        if (!tables.write(connection, sealedPeriod.run(), key, stored, next, hasOldSchema)) {
+            if (failedCall != null) { // A hook or a lost reply can fail a transaction after its commit.
+                throw new LeaseException(failedCall + ", perhaps in a hook after its commit; the next attempt goes on");
             }
             throw new LeaseException("another has changed the record of " + item.name());
         }
         stored = next;
     }
 
-    private static long doubled(long first, int times, long most) {
+    /** Doubles the first delay that many times, up to a limit. */
+    private static long backoff(long first, int times, long most) {
         return Math.min(first << Math.max(0, Math.min(times, 30)), most);
     }
 
-    /** An empty one may stand for a failure. */
+    /** An empty receipt is refused, because the application may mean a failure by it. */
     private static String receiptOf(String returned) {
         if (returned != null && returned.isEmpty()) {
             throw new IllegalArgumentException("a receipt is a text that is not empty, or null");

@@ -15,14 +15,14 @@ import leasehold.SealedList.Payment;
  * @param recorded the amount that was sent, or was last tried
  */
 record TransferBalance(Payment sealed, BigDecimal released, TransferState state, BigDecimal recorded) {
-    static ReleasePreview previewOf(List<TransferBalance> standings) {
-        // A Sender pays such a payee nothing in another currency either.
-        Set<String> differingPayees = standings.stream().filter(TransferBalance::differs)
-                .map(standing -> standing.sealed.payee()).collect(Collectors.toSet());
+    static ReleasePreview previewOf(List<TransferBalance> balances) {
+        // If a payee has got a wrong amount in one currency, a Sender pays that payee nothing in any other.
+        Set<String> differingPayees = balances.stream().filter(TransferBalance::differs)
+                .map(balance -> balance.sealed.payee()).collect(Collectors.toSet());
         var preview = new ReleasePreview(new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>(),
                 new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
-        for (TransferBalance standing : standings) {
-            standing.addTo(preview, differingPayees);
+        for (TransferBalance balance : balances) {
+            balance.addTo(preview, differingPayees);
         }
         return preview;
     }
@@ -54,9 +54,11 @@ record TransferBalance(Payment sealed, BigDecimal released, TransferState state,
         return mayBePaid() && recorded.compareTo(sealed.amount()) != 0;
     }
 
-    /** A negative amount is recorded as refused, but the bank has never seen it. */
+    /** Tells whether only an operator's retry sends the transfer. */
     private boolean isStopped() {
-        return state == TransferState.RETURNED || state == TransferState.REFUSED && recorded.signum() >= 0;
+        // A negative amount is recorded as refused too, but the bank has never seen it.
+        boolean isRefusedByBank = state == TransferState.REFUSED && recorded.signum() >= 0;
+        return isRefusedByBank || state == TransferState.RETURNED;
     }
 
     private void add(List<Payment> payments, BigDecimal amount) {

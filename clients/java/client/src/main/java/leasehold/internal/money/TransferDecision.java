@@ -1,5 +1,12 @@
 package leasehold.internal.money;
 
+import static leasehold.internal.money.TransferStep.call;
+import static leasehold.internal.money.TransferStep.callForRepeat;
+import static leasehold.internal.money.TransferStep.end;
+import static leasehold.internal.money.TransferStep.endWithDifference;
+import static leasehold.internal.money.TransferStep.endWithoutWriting;
+import static leasehold.internal.money.TransferStep.recordAs;
+
 import java.math.BigDecimal;
 import java.util.List;
 import java.util.Objects;
@@ -7,263 +14,321 @@ import java.util.Optional;
 import leasehold.internal.link.Wire;
 import leasehold.internal.money.TransferState.Bank;
 import leasehold.internal.money.TransferState.Verdict;
+import leasehold.internal.money.TransferStep.Call;
 import leasehold.internal.text.Say;
 
 /**
- * What a Sender does next with a transfer, given these facts. Nothing here has an effect.
- * tests/clients/rules/transfers.txt has the rules.
+ * Decides what a Sender does next with a transfer, as tests/clients/rules/transfers.txt says. Nothing here has an
+ * effect; {@link TransferAttempt} carries the steps out.
  *
- * @param due null if the period is closed, or is being redone and has not been released again
+ * <p>This is where a second payment is refused. Only two methods lead to the bank's {@code send}: {@link #payIfDue}
+ * for a payment that the bank certainly does not have, and {@link #repeatIfSafe} for one that it may have.
+ *
  * @param isRetry whether an operator has asked for a payment since the record was last written
- * @param keysLastS 0 if the bank's memory of keys is unknown
- * @param now seconds on the database's clock, if a lookup or {@code keysLastS} needs them
- * @param paidOtherwise what the payee may have got in another currency, and is no longer due
  */
-record TransferDecision(String due, String currency, boolean isInOutbox, boolean isRetry, boolean hasFind, long keysLastS,
-        Long now, List<ReturnNotice> notices, String paidOtherwise, CoordinatorRecord remembered) {
-    static final Step ENQUEUE_AGAIN = end(null, TransferState.WAITING);
-    /** Under one key, with an unknown result. With the delays, that takes an hour and a half. */
+record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
+    /** How often one key is sent with an unknown result. With the delays, that takes an hour and a half. */
     static final int SENDS_MAX = 25;
 
-    enum Call { HOLD, FIND, SEND, RECORD, RETURNED }
-
-    /**
-     * Of a call, beside a receipt or a reason. NONE: find has found nothing. NEW_KEY: the bank is unavailable, and
-     * would repeat that answer under this key.
-     */
-    enum Answer { OK, NONE, HELD, CANCELLED, REFUSED, UNAVAILABLE, NEW_KEY, ERROR }
-
-    /**
-     * It has a call of the application's, or else the state in which the attempt ends.
-     *
-     * @param row what the record must say first, or null to leave it. RECORD and RETURNED commit {@code booked} instead
-     * @param wasOpen whether the bank may have had this payment before the attempt
-     * @param difference what is due less what was paid, if the transfer is listed for that
-     */
-    record Step(TransferRow row, Call call, TransferState end, boolean wasOpen, String difference) {
-        boolean books() {
-            return call == Call.RECORD || call == Call.RETURNED;
-        }
+    /** How a call of one of the Sender's functions has ended. */
+    enum Answer {
+        OK,
+        /** The lookup has found no payment. */
+        NOT_FOUND,
+        HELD,
+        CANCELLED,
+        REFUSED,
+        /** The bank has certainly not taken this request. */
+        UNAVAILABLE,
+        /** The bank is unavailable, and would repeat that answer under this key. */
+        NEW_KEY,
+        /** The function has thrown any other exception. If it was {@code send}, the bank may have paid. */
+        ERROR
     }
 
-    Step begin(TransferRow stored) {
-        boolean isOurs = due != null || signOf(stored.amount()) != 0;
-        if (remembered.isReopened() && !isInOutbox && isOurs) {
-            return ENQUEUE_AGAIN;
+    /** Returns the step that follows from the record. */
+    TransferStep begin(TransferRow stored) {
+        boolean isKnownHere = facts.due() != null || signOf(stored.amount()) != 0;
+        if (facts.coordinator().isReopened() && !facts.isInOutbox() && isKnownHere) {
+            return TransferStep.ENQUEUE_AGAIN;
         }
-        ReturnNotice notice = noticeOf(stored);
-        TransferRow row = notice == null || stored.state().bank == Bank.YES ? stored // otherwise the bank did have it
-                : stored.confirmed(notice.receipt().isEmpty() ? null : notice.receipt());
+        ReturnNotice notice = findNotice(stored);
+        TransferRow row = stored;
+        if (notice != null && stored.state().bank != Bank.YES) {
+            // A return proves that the bank had the payment, which is therefore booked first.
+            row = stored.confirmed(nullIfEmpty(notice.receipt()));
+        }
         if (row.state() == TransferState.CONFIRMED) {
-            return call(row, Call.RECORD, false);
+            return call(row, Call.RECORD);
         }
         if (row.state() == TransferState.SENT) {
-            return notice != null ? call(row, Call.RETURNED, false) : compareSent(row);
+            return notice != null ? call(row, Call.RETURNED) : compareSent(row);
         }
         if (row.state() == TransferState.DISPUTED) {
             return end(row, TransferState.DISPUTED);
         }
-        if (!isInOutbox) {
-            return end(null, TransferState.FAILED);
+        if (!facts.isInOutbox()) {
+            return endWithoutWriting(TransferState.FAILED);
         }
         if (row.state().bank == Bank.NO) {
-            return open(row);
+            return payIfDue(row);
         }
         if (signOf(row.amount()) == 0) { // A restore has lost the amount, so nothing could be booked.
-            return list(row, TransferState.UNDECIDED);
+            return recordAs(row, TransferState.UNDECIDED);
         }
-        TransferRow begun = row.in(TransferState.BEGUN);
-        return hasFind ? call(begun, Call.FIND, true) : repeat(begun, isKeyKnown(row));
+        TransferRow begun = row.withState(TransferState.BEGUN);
+        if (bank.hasLookup()) {
+            return callForRepeat(begun, Call.FIND);
+        }
+        return repeatIfSafe(begun, bank.remembersKeyOf(row));
     }
 
-    /** {@code text} is the call's receipt, or its reason. */
-    Step after(Step step, Answer answer, String text) {
-        TransferRow row = step.row;
-        if (answer == Answer.NEW_KEY) {
-            if (step.wasOpen) { // The earlier request may still be carried out, and this key would never be.
-                return list(row.noting(text), TransferState.UNDECIDED);
-            }
-            row = row.counted(row.keyNumber() + 1, row.sends(), row.failures());
-        }
+    /** Returns the step that follows a call. The text is the call's receipt or reason, and may be null. */
+    TransferStep after(TransferStep step, Answer answer, String text) {
         if (answer == Answer.ERROR || answer == Answer.UNAVAILABLE || answer == Answer.NEW_KEY) {
-            boolean isUnknown = step.call == Call.SEND && answer == Answer.ERROR;
-            boolean isUnsent = row.state() == TransferState.BEGUN && !step.wasOpen && !isUnknown;
-            row = row.counted(row.keyNumber(), row.sends() + (isUnknown ? 1 : 0), row.failures() + 1).noting(text);
-            return end(isUnsent ? row.in(TransferState.UNSENT) : row, TransferState.WAITING);
+            return afterFailure(step, answer, text);
         }
-        if (step.call == Call.HOLD) {
-            return afterHold(row, answer, text, step.wasOpen);
-        }
-        if (step.books()) {
-            return new TransferDecision(due, currency, isInOutbox, false, hasFind, keysLastS, now, notices, paidOtherwise,
-                    remembered).begin(booked(step));
-        }
-        if (answer == Answer.REFUSED) { // without a lookup, only the bank's replay of a first refusal would be proof
-            return list(row.noting(text), step.wasOpen && !hasFind ? TransferState.UNDECIDED : TransferState.REFUSED);
-        }
-        boolean isReturned = step.call == Call.FIND
-                && notices.stream().anyMatch(one -> one.receipt().equals(text) && one.payment() < step.row.payment());
-        if (answer == Answer.OK && !isReturned) {
-            return begin(row.confirmed(text));
-        }
-        return step.wasOpen ? repeat(row, !isReturned) : call(row, Call.SEND, false);
+        return switch (step.call()) {
+            case HOLD -> afterHold(step, answer, text);
+            case FIND -> afterFind(step, answer, text);
+            case SEND -> afterSend(step, answer, text);
+            case RECORD, RETURNED -> afterBooking(step);
+        };
     }
 
-    /** The record that commits with the application's own write. */
-    TransferRow booked(Step step) {
-        TransferRow row = step.row;
-        if (step.call == Call.RECORD) {
-            return row.in(TransferState.SENT).noting(null);
+    /** Returns the record that commits together with the application's own write. */
+    TransferRow rowAfterBooking(TransferStep step) {
+        if (step.call() == Call.RECORD) {
+            return step.row().withState(TransferState.SENT).withDetail(null);
         }
-        ReturnNotice notice = noticeOf(row);
-        Verdict verdict = notice.sequel() == TransferState.CONFIRMED ? Verdict.PAID_ELSEWHERE : null;
-        String reason = notice.reason().isEmpty() ? null : notice.reason();
-        var following = new TransferRow(notice.sequel(), row.amount(), row.fence(), 0, 0, 0, null, reason,
-                row.generation(), row.currency(), row.payment() + 1, null, verdict);
-        boolean needsItsId = row.receipt() != null || ReturnNotice.isUpheld(row.payment() - 1, notices);
-        if (!notice.isCertain() && needsItsId && !row.isNamedBy(notice.receipt())) {
-            String paidId = Objects.toString(row.receipt(), "none");
-            String detail = Say.RETURN_OF_OTHER_ID.of(notice.receipt(), paidId, notice.reason());
-            following = following.in(TransferState.DISPUTED).noting(Wire.reason(detail, 1000));
+        return facts.coordinator().restoreInto(rowAfterReturn(step.row()));
+    }
+
+    /** Returns the notice that the record's present payment has come back, or null. */
+    ReturnNotice findNotice(TransferRow row) {
+        List<ReturnNotice> candidates = facts.notices().stream()
+                .filter(notice -> notice.payment() == row.payment())
+                .filter(notice -> !notice.upholdsPayment())
+                .toList();
+        for (ReturnNotice notice : candidates) {
+            if (notice.isCertain()) {
+                return notice;
+            }
         }
-        if (following.state() == TransferState.DISPUTED || ReturnNotice.isUpheld(row.payment(), notices)) {
-            following = following.withReceipt(row.receipt()); // The payment may stand.
-        } else if (due != null && signOf(due) != 0) {
-            following = following.owing(due, row.currency());
+        for (ReturnNotice notice : candidates) {
+            if (row.wasPaidWithId(notice.receipt())) {
+                return notice;
+            }
         }
-        return remembered.complete(following);
+        boolean wentThroughBank = row.verdict() != Verdict.PAID_ELSEWHERE || isUpheld(row.payment() - 1);
+        // All keys of a payment share its reference, so a notice may be about a key that the bank has refused.
+        boolean mayMeanRefusedKey = row.keyNumber() != 0 && row.state().bank != Bank.YES;
+        if (candidates.isEmpty() || !wentThroughBank || mayMeanRefusedKey) {
+            return null;
+        }
+        return candidates.get(0);
+    }
+
+    /** Decides about a payment that the bank certainly does not have. */
+    private TransferStep payIfDue(TransferRow stored) {
+        String due = facts.due();
+        if (stored.state() == TransferState.RETURNED && !isRetry) {
+            return end(stored, TransferState.RETURNED);
+        }
+        if (due == null) {
+            return endWithoutWriting(TransferState.WITHHELD);
+        }
+        if (signOf(due) == 0) {
+            return findDifference(stored, "0").orElse(endWithoutWriting(TransferState.SENT));
+        }
+        TransferRow row = stored.withAmount(due, facts.currency()).withReceipt(null);
+        boolean isStopped = facts.coordinator().isStopped();
+        // A refusal of a negative amount is the Sender's own, and ends when a redo corrects the amount.
+        boolean needsRetry = stored.state() == TransferState.REFUSED && (signOf(stored.amount()) >= 0 || isStopped);
+        if (needsRetry && !isRetry) { // The payee may have been paid by other means.
+            return end(signOf(due) > 0 ? row : stored, TransferState.REFUSED);
+        }
+        if (signOf(due) < 0) {
+            return refuseNegative(row);
+        }
+        if (row.state() == TransferState.REFUSED || row.state() == TransferState.DENIED) {
+            // Under the old key, the bank would replay its stored answer.
+            row = row.withUnusedKey(row.keyNumber() + 1);
+        }
+        TransferRow unsent = row.withState(TransferState.UNSENT);
+        boolean isBookedInstead = isStopped && facts.coordinator().bookedDifference() != null;
+        if (facts.paidInOtherCurrency() != null || isBookedInstead) {
+            return findDifference(unsent, "0").orElse(end(unsent, TransferState.DROPPED));
+        }
+        if (isStopped) {
+            return end(unsent.withDetail(Say.TRANSFER_STOPPED.of()), TransferState.DROPPED);
+        }
+        return call(row.state() == TransferState.HELD ? row : unsent, Call.HOLD);
     }
 
     /**
-     * The notice that applies to the record's present payment, or null. A payment's keys share its reference. So if it
-     * has had several, a notice may be about one that was refused, and does not prove that the bank has had it.
+     * Decides about a payment that the bank may have.
+     *
+     * @param isSafe whether the bank has said that it does not have the payment, or still remembers its key
      */
-    ReturnNotice noticeOf(TransferRow row) {
-        List<ReturnNotice> own = notices.stream()
-                .filter(one -> one.payment() == row.payment() && one.sequel() != TransferState.SENT).toList();
-        boolean isByBank = row.verdict() != Verdict.PAID_ELSEWHERE || ReturnNotice.isUpheld(row.payment() - 1, notices);
-        boolean takesAny = isByBank && (row.keyNumber() == 0 || row.state().bank == Bank.YES);
-        return own.stream().filter(ReturnNotice::isCertain).findFirst()
-                .or(() -> own.stream().filter(one -> row.isNamedBy(one.receipt())).findFirst())
-                .orElse(takesAny && !own.isEmpty() ? own.get(0) : null);
+    private TransferStep repeatIfSafe(TransferRow row, boolean isSafe) {
+        boolean isStillWanted = !facts.coordinator().isStopped() && facts.due() != null && !differsFromDue(row);
+        if (!isSafe || !isStillWanted || row.sends() >= SENDS_MAX) {
+            return recordAs(row, TransferState.UNDECIDED);
+        }
+        if (signOf(row.amount()) < 0) { // A restore may have marked it as begun before a Sender could refuse it.
+            return refuseNegative(row);
+        }
+        if (facts.paidInOtherCurrency() != null) {
+            return recordAs(row, TransferState.UNDECIDED);
+        }
+        return callForRepeat(row, Call.HOLD);
     }
 
-    /** The bank certainly does not have the payment. */
-    private Step open(TransferRow last) {
-        if (last.state() == TransferState.RETURNED && !isRetry) {
-            return end(last, TransferState.RETURNED);
+    private TransferStep afterHold(TransferStep step, Answer answer, String reason) {
+        TransferRow row = step.row();
+        if (answer == Answer.CANCELLED) {
+            if (step.mayBeAtBank()) {
+                return recordAs(row.withDetail(reason), TransferState.UNDECIDED);
+            }
+            return end(row.withState(TransferState.UNSENT).withDetail(reason), TransferState.DROPPED);
         }
-        if (due == null) {
-            return end(null, TransferState.WITHHELD);
+        if (answer == Answer.HELD) {
+            TransferRow held = row.withFailures(row.failures() + 1).withDetail(reason);
+            // The state HELD would claim that the bank does not have the payment.
+            return step.mayBeAtBank() ? end(held, TransferState.WAITING) : recordAs(held, TransferState.HELD);
         }
-        if (signOf(due) == 0) {
-            return listDifference(last, "0").orElse(end(null, TransferState.SENT));
+        if (step.mayBeAtBank()) {
+            return callForRepeat(row, Call.SEND);
         }
-        TransferRow row = last.owing(due, currency).withReceipt(null);
-        boolean needsRetry = last.state() == TransferState.REFUSED
-                && (signOf(last.amount()) >= 0 || remembered.isStopped());
-        if (needsRetry && !isRetry) { // The payee may have been paid by other means.
-            return end(signOf(due) > 0 ? row : last, TransferState.REFUSED);
+        if (row.state() == TransferState.HELD) {
+            row = row.withFailures(0).withDetail(null);
         }
-        if (signOf(due) < 0) {
-            return list(row.noting(Say.AMOUNT_NEGATIVE.of()), TransferState.REFUSED);
-        }
-        if (row.state() == TransferState.REFUSED || row.state() == TransferState.DENIED) {
-            row = row.counted(row.keyNumber() + 1, 0, 0); // a bank would replay its stored answer
-        }
-        TransferRow unsent = row.in(TransferState.UNSENT);
-        if (paidOtherwise != null || remembered.isStopped() && remembered.booked() != null) {
-            return listDifference(unsent, "0").orElse(end(unsent, TransferState.DROPPED));
-        }
-        if (remembered.isStopped()) {
-            return end(unsent.noting(Say.TRANSFER_STOPPED.of()), TransferState.DROPPED);
-        }
-        return call(row.state() == TransferState.HELD ? row : unsent, Call.HOLD, false);
+        TransferRow begun = row.withState(TransferState.BEGUN).withKeyedAt(bank.now());
+        return call(begun, bank.hasLookup() ? Call.FIND : Call.SEND);
     }
 
-    /** A release enqueues a sent transfer only with a detail or another amount, so a booked difference keeps one. */
-    private Step compareSent(TransferRow row) {
-        if (due == null) {
+    private TransferStep afterFind(TransferStep step, Answer answer, String receipt) {
+        TransferRow row = step.row();
+        // A lookup that finds an earlier, returned payment says nothing about the present one.
+        boolean foundReturned = facts.notices().stream()
+                .anyMatch(notice -> notice.receipt().equals(receipt) && notice.payment() < row.payment());
+        if (answer == Answer.OK && !foundReturned) {
+            return begin(row.confirmed(receipt));
+        }
+        return step.mayBeAtBank() ? repeatIfSafe(row, !foundReturned) : call(row, Call.SEND);
+    }
+
+    private TransferStep afterSend(TransferStep step, Answer answer, String text) {
+        if (answer == Answer.OK) {
+            return begin(step.row().confirmed(text));
+        }
+        // The bank has refused. Without a lookup, it may have refused only the repeat of a request that it has paid.
+        boolean mayBePaid = step.mayBeAtBank() && !bank.hasLookup();
+        return recordAs(step.row().withDetail(text), mayBePaid ? TransferState.UNDECIDED : TransferState.REFUSED);
+    }
+
+    /** An operator's retry is older than this booking, so it must not send a payment that has just come back. */
+    private TransferStep afterBooking(TransferStep step) {
+        var withoutRetry = new TransferDecision(facts, bank, false);
+        return withoutRetry.begin(rowAfterBooking(step));
+    }
+
+    private static TransferStep afterFailure(TransferStep step, Answer answer, String error) {
+        TransferRow row = step.row().withDetail(error);
+        if (answer == Answer.NEW_KEY) {
+            if (step.mayBeAtBank()) { // The earlier request may still be carried out, so a new key could pay twice.
+                return recordAs(row, TransferState.UNDECIDED);
+            }
+            row = row.withKeyNumber(row.keyNumber() + 1);
+        }
+        boolean mayHaveArrived = step.call() == Call.SEND && answer == Answer.ERROR;
+        if (mayHaveArrived) {
+            row = row.withSends(row.sends() + 1);
+        } else if (row.state() == TransferState.BEGUN && !step.mayBeAtBank()) {
+            row = row.withState(TransferState.UNSENT);
+        }
+        return end(row.withFailures(row.failures() + 1), TransferState.WAITING);
+    }
+
+    private TransferRow rowAfterReturn(TransferRow paid) {
+        ReturnNotice notice = findNotice(paid);
+        TransferRow next = paid.nextPayment(notice.nextState()).withDetail(nullIfEmpty(notice.reason()));
+        boolean needsMatchingId = !notice.isCertain() && (paid.receipt() != null || isUpheld(paid.payment() - 1));
+        if (needsMatchingId && !paid.wasPaidWithId(notice.receipt())) {
+            String paidId = Objects.toString(paid.receipt(), "none");
+            String detail = Say.RETURN_OF_OTHER_ID.of(notice.receipt(), paidId, notice.reason());
+            next = next.withState(TransferState.DISPUTED)
+                    .withDetail(Wire.reason(detail, TransferTables.DETAIL_CHARACTERS));
+        }
+        if (next.state() == TransferState.DISPUTED || isUpheld(paid.payment())) {
+            return next.withReceipt(paid.receipt()); // The payment may stand.
+        }
+        if (facts.due() != null && signOf(facts.due()) != 0) {
+            return next.withAmount(facts.due(), paid.currency());
+        }
+        return next;
+    }
+
+    /** Ends the attempt at a transfer that is paid. Another due amount is listed for an operator, and never sent. */
+    private TransferStep compareSent(TransferRow row) {
+        if (facts.due() == null) {
             return end(row, TransferState.SENT);
         }
-        String detail = differs(row) ? Say.OTHER_AMOUNT_DUE.of(row.amount(), due) : null;
-        return listDifference(row, row.amount()).orElse(end(row.noting(detail), TransferState.SENT));
+        // A booked difference keeps a detail, which makes the next release enqueue the transfer for a new comparison.
+        String detail = differsFromDue(row) ? Say.OTHER_AMOUNT_DUE.of(row.amount(), facts.due()) : null;
+        return findDifference(row, row.amount()).orElse(end(row.withDetail(detail), TransferState.SENT));
     }
 
-    /** Empty if the payment and what an operator has booked for later periods add up to what is due. */
-    private Optional<Step> listDifference(TransferRow row, String paid) {
-        BigDecimal difference = new BigDecimal(due).subtract(new BigDecimal(paid));
-        String booked = remembered.booked();
-        if (booked == null && row.detail() != null && (row.state() == TransferState.SENT || difference.signum() != 0)) {
-            booked = CoordinatorRecord.UNKNOWN; // It may have been listed and dismissed in an earlier installation.
+    /** The result is empty if the payment and what an operator has booked for later periods add up to what is due. */
+    private Optional<TransferStep> findDifference(TransferRow row, String paid) {
+        BigDecimal difference = new BigDecimal(facts.due()).subtract(new BigDecimal(paid));
+        String booked = facts.coordinator().bookedDifference();
+        boolean mayHaveBeenListed =
+                row.detail() != null && (row.state() == TransferState.SENT || difference.signum() != 0);
+        if (booked == null && mayHaveBeenListed) {
+            booked = CoordinatorRecord.UNKNOWN; // An operator may have dismissed it in an earlier installation.
         }
-        String whole = difference.toPlainString();
-        String detail = paidOtherwise == null ? Say.OTHER_AMOUNT_DUE.of(paid, due)
-                : Say.OTHER_AMOUNT_DUE.of(paidOtherwise, row.describeAmount());
+        String total = difference.toPlainString();
+        String detail = describeAmounts(row, paid);
         if (CoordinatorRecord.UNKNOWN.equals(booked)) {
-            detail = Say.DIFFERENCE_PERHAPS_BOOKED.of(detail, whole);
+            detail = Say.DIFFERENCE_PERHAPS_BOOKED.of(detail, total);
         } else {
-            BigDecimal left = difference.subtract(new BigDecimal(Objects.toString(booked, "0")));
-            if (left.signum() == 0) {
+            BigDecimal unbooked = difference.subtract(new BigDecimal(Objects.toString(booked, "0")));
+            if (unbooked.signum() == 0) {
                 return Optional.empty();
             }
             if (booked != null) {
-                detail = Say.DIFFERENCE_PARTLY_BOOKED.of(detail, whole, booked, left.toPlainString());
+                detail = Say.DIFFERENCE_PARTLY_BOOKED.of(detail, total, booked, unbooked.toPlainString());
             }
         }
-        return Optional.of(new Step(row.noting(detail), null, TransferState.DIFFERS, false, whole));
+        return Optional.of(endWithDifference(row.withDetail(detail), total));
     }
 
-    private Step afterHold(TransferRow row, Answer answer, String reason, boolean wasOpen) {
-        if (answer == Answer.CANCELLED) {
-            return wasOpen ? list(row.noting(reason), TransferState.UNDECIDED)
-                    : end(row.in(TransferState.UNSENT).noting(reason), TransferState.DROPPED);
+    private String describeAmounts(TransferRow row, String paid) {
+        if (facts.paidInOtherCurrency() != null) {
+            return Say.OTHER_AMOUNT_DUE.of(facts.paidInOtherCurrency(), row.describeAmount());
         }
-        if (answer == Answer.HELD) { // `held` would say that the bank does not have it
-            TransferRow held = row.counted(row.keyNumber(), row.sends(), row.failures() + 1).noting(reason);
-            return wasOpen ? end(held, TransferState.WAITING) : list(held, TransferState.HELD);
-        }
-        if (wasOpen) {
-            return call(row, Call.SEND, true);
-        }
-        TransferRow free = row.state() != TransferState.HELD ? row
-                : row.counted(row.keyNumber(), row.sends(), 0).noting(null);
-        return call(free.in(TransferState.BEGUN).keyed(now), hasFind ? Call.FIND : Call.SEND, false);
+        return Say.OTHER_AMOUNT_DUE.of(paid, facts.due());
     }
 
-    /** The bank may have the payment. {@code isSafe}: it has said that it does not, or it remembers the key. */
-    private Step repeat(TransferRow row, boolean isSafe) {
-        if (!isSafe || remembered.isStopped() || due == null || differs(row) || row.sends() >= SENDS_MAX) {
-            return list(row, TransferState.UNDECIDED);
-        }
-        if (signOf(row.amount()) < 0) { // A restore may have marked it as begun before a Sender could refuse it.
-            return list(row.noting(Say.AMOUNT_NEGATIVE.of()), TransferState.REFUSED);
-        }
-        return paidOtherwise != null ? list(row, TransferState.UNDECIDED) : call(row, Call.HOLD, true);
+    private boolean differsFromDue(TransferRow row) {
+        return new BigDecimal(facts.due()).compareTo(new BigDecimal(row.amount())) != 0;
     }
 
-    /** Half of the time is the margin for slow calls and for the bank's clock. */
-    private boolean isKeyKnown(TransferRow row) {
-        return now != null && row.keyedAt() != null && now >= row.keyedAt() && now - row.keyedAt() < keysLastS / 2;
+    private boolean isUpheld(int payment) {
+        return ReturnNotice.isUpheld(payment, facts.notices());
     }
 
-    private boolean differs(TransferRow row) {
-        return due != null && new BigDecimal(due).compareTo(new BigDecimal(row.amount())) != 0;
+    private static TransferStep refuseNegative(TransferRow row) {
+        return recordAs(row.withDetail(Say.AMOUNT_NEGATIVE.of()), TransferState.REFUSED);
     }
 
     private static int signOf(String amount) {
         return new BigDecimal(amount).signum();
     }
 
-    private static Step call(TransferRow row, Call call, boolean wasOpen) {
-        return new Step(row, call, null, wasOpen, null);
-    }
-
-    private static Step end(TransferRow row, TransferState state) {
-        return new Step(row, null, state, false, null);
-    }
-
-    private static Step list(TransferRow row, TransferState state) {
-        return end(row.in(state), state);
+    private static String nullIfEmpty(String text) {
+        return text.isEmpty() ? null : text;
     }
 }

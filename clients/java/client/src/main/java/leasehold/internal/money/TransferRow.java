@@ -3,42 +3,51 @@ package leasehold.internal.money;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.Locale;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.TransferState.Verdict;
 
 /**
- * A transfer's record. Release 0.6.0 had the columns up to {@code generation}.
+ * A transfer's row in leasehold_transfer, which docs/reference/transfer-record.md describes. Release 0.6.0 had the
+ * columns up to {@code generation}.
  *
- * @param sends under this key, with an unknown result
+ * @param fence the fence of the attempt that last wrote the row, or 0 if only leasectl has
+ * @param keyNumber which of the payment's idempotency keys is in use, from 0
+ * @param sends how many requests under this key have ended with an unknown result
+ * @param failures how many calls have failed or were held; the delay before the next attempt grows with it
+ * @param payment the number of the present payment, which is 1 until the bank returns one
+ * @param keyedAt when the present request was first begun, in seconds on the database's clock; or null
+ * @param verdict what an operator has decided about the payment, or null
  */
 public record TransferRow(TransferState state, String amount, long fence, int keyNumber, int sends, int failures,
         String receipt, String detail, long generation, String currency, int payment, Long keyedAt,
-        TransferState.Verdict verdict) {
+        Verdict verdict) {
     static final int NOTICE_ID_CHARACTERS = 200;
+    /** This row stands for a transfer that has no record yet. */
     static final TransferRow NONE =
             new TransferRow(TransferState.UNSENT, "0", 0, 0, 0, 0, null, null, 0, null, 1, null, null);
 
-    TransferRow in(TransferState newState) {
+    TransferRow withState(TransferState newState) {
         return new TransferRow(newState, amount, fence, keyNumber, sends, failures, receipt, detail, generation,
                 currency, payment, keyedAt, verdict);
     }
 
-    TransferRow noting(String newDetail) {
+    TransferRow withDetail(String newDetail) {
         return new TransferRow(state, amount, fence, keyNumber, sends, failures, receipt, newDetail, generation,
                 currency, payment, keyedAt, verdict);
     }
 
-    /** As an attempt takes it over. */
-    TransferRow of(long newFence, long newGeneration) {
+    /** Returns the row as the attempt with this fence and generation writes it. */
+    TransferRow takenOverBy(long newFence, long newGeneration) {
         return new TransferRow(state, amount, newFence, keyNumber, sends, failures, receipt, detail, newGeneration,
                 currency, payment, keyedAt, verdict);
     }
 
-    TransferRow owing(String newAmount, String newCurrency) {
+    TransferRow withAmount(String newAmount, String newCurrency) {
         return new TransferRow(state, newAmount, fence, keyNumber, sends, failures, receipt, detail, generation,
                 newCurrency, payment, keyedAt, verdict);
     }
 
     TransferRow confirmed(String newReceipt) {
-        return in(TransferState.CONFIRMED).withReceipt(newReceipt);
+        return withState(TransferState.CONFIRMED).withReceipt(newReceipt);
     }
 
     TransferRow withReceipt(String newReceipt) {
@@ -46,18 +55,49 @@ public record TransferRow(TransferState state, String amount, long fence, int ke
                 currency, payment, keyedAt, verdict);
     }
 
-    TransferRow counted(int newKeyNumber, int newSends, int newFailures) {
+    TransferRow withKeyNumber(int newKeyNumber) {
+        return withCounters(newKeyNumber, sends, failures);
+    }
+
+    /** Changes the key, and forgets the sends and failures of the old one. */
+    TransferRow withUnusedKey(int newKeyNumber) {
+        return withCounters(newKeyNumber, 0, 0);
+    }
+
+    TransferRow withSends(int newSends) {
+        return withCounters(keyNumber, newSends, failures);
+    }
+
+    TransferRow withFailures(int newFailures) {
+        return withCounters(keyNumber, sends, newFailures);
+    }
+
+    private TransferRow withCounters(int newKeyNumber, int newSends, int newFailures) {
         return new TransferRow(state, amount, fence, newKeyNumber, newSends, newFailures, receipt, detail, generation,
                 currency, payment, keyedAt, verdict);
     }
 
-    TransferRow keyed(Long at) {
-        return new TransferRow(state, amount, fence, keyNumber, sends, failures, receipt, detail, generation, currency,
-                payment, at, verdict);
+    /** Returns the row of the payment that follows a return. One that begins as confirmed was paid elsewhere. */
+    TransferRow nextPayment(TransferState firstState) {
+        Verdict firstVerdict = firstState == TransferState.CONFIRMED ? Verdict.PAID_ELSEWHERE : null;
+        return NONE.withState(firstState)
+                .withAmount(amount, currency)
+                .takenOverBy(fence, generation)
+                .withPayment(payment + 1, firstVerdict);
     }
 
-    /** Whether a notice with that id is about the present payment. */
-    boolean isNamedBy(String id) {
+    private TransferRow withPayment(int newPayment, Verdict newVerdict) {
+        return new TransferRow(state, amount, fence, keyNumber, sends, failures, receipt, detail, generation, currency,
+                newPayment, keyedAt, newVerdict);
+    }
+
+    TransferRow withKeyedAt(Long newKeyedAt) {
+        return new TransferRow(state, amount, fence, keyNumber, sends, failures, receipt, detail, generation, currency,
+                payment, newKeyedAt, verdict);
+    }
+
+    /** Tells whether a notice with that id of the bank's is about the present payment. */
+    boolean wasPaidWithId(String id) {
         return state.bank == TransferState.Bank.YES && receipt != null
                 && Wire.reason(receipt, NOTICE_ID_CHARACTERS).equals(id);
     }
@@ -66,7 +106,7 @@ public record TransferRow(TransferState state, String amount, long fence, int ke
         return verdict == null ? null : verdict.name().toLowerCase(Locale.ROOT);
     }
 
-    /** The coordinator's copy. The receipt and the detail stay in the application's database. */
+    /** Returns the coordinator's copy. The receipt and the detail stay in the application's database. */
     ObjectNode toReport() {
         return Wire.object().put("state", state.text()).put("amount", amount).put("currency", currency)
                 .put("payment", payment).put("key_number", keyNumber).put("keyed_at", keyedAt)

@@ -6,6 +6,8 @@ import java.sql.ResultSet;
 import java.sql.ResultSetMetaData;
 import java.sql.SQLException;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
@@ -16,7 +18,10 @@ import java.util.stream.Stream;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
+import leasehold.internal.job.seal.SealFaults;
+import leasehold.internal.job.store.JobTable;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.TransferState.Verdict;
 
 /**
  * The statements on the tables of transfers, which transfer-record.md describes. A run is that of the sealed job's
@@ -44,18 +49,24 @@ public class TransferTables {
     private static final String READ = "SELECT t.*, (SELECT amount" + OF_COPY + " AND payee = ?) AS due "
             + "FROM (SELECT 1 AS one) one LEFT JOIN leasehold_transfer t ON t.run = ? AND t.payee = ?";
 
-    public record Due(String payee, String amount) {}
+    /** One entry of a sealed list. The payee is a key of {@link TransferNames}. */
+    public record Due(String payee, String amount) {
+        static List<Due> readAll(Connection connection, Query query) throws SQLException {
+            return readAll(connection, query.sql(), query.parameters());
+        }
 
-    /**
-     * What is known of one transfer.
-     *
-     * @param due null if that seal has not been released
-     * @param row null if there is none
-     * @param isOutdated whether the table has only the columns of release 0.6.0
-     */
-    public record Found(String due, TransferRow row, boolean isNoticed, boolean isOutdated) {}
+        static List<Due> readAll(Connection connection, String sql, Object... parameters) throws SQLException {
+            List<List<String>> rows = Dialect.query(connection, sql, parameters);
+            return rows.stream().map(row -> new Due(row.get(0), row.get(1))).toList();
+        }
 
-    /** Each table, with its columns. */
+        /** Returns why this entry cannot be sent, or null. */
+        String findFault() {
+            return SealFaults.findInEntry(payee, 1, amount);
+        }
+    }
+
+    /** Returns the columns of each table, by the table's name. */
     public Map<String, String> definitions() {
         return COLUMNS;
     }
@@ -63,40 +74,44 @@ public class TransferTables {
     /** Copies the query's payees and amounts. Returns a query that reads the copy. */
     public Query copy(Connection connection, String run, String seal, Query amounts) throws SQLException {
         Dialect.query(connection, "INSERT INTO leasehold_due (run, seal, payee, amount) SELECT ?, ?, sealed.* FROM ("
-                + amounts.sql() + ") sealed", join(run, seal, List.of(amounts.parameters())));
+                + amounts.sql() + ") sealed", parametersOf(run, seal, List.of(amounts.parameters())));
         return new Query("SELECT payee, amount" + OF_COPY, new Object[] {run, seal});
     }
 
-    /** Those for which the run has a copy. */
-    public List<String> seals(Connection connection, String run) throws SQLException {
-        return firsts(Dialect.query(connection, "SELECT DISTINCT seal FROM leasehold_due WHERE run = ?", run));
+    /** Returns the seals for which the run has a copy. */
+    public List<String> readSeals(Connection connection, String run) throws SQLException {
+        return firstColumn(Dialect.query(connection, "SELECT DISTINCT seal FROM leasehold_due WHERE run = ?", run));
     }
 
-    public List<Due> page(Connection connection, String run, String seal, String after) throws SQLException {
-        return Dialect.query(connection, "SELECT payee, amount" + OF_COPY + " AND payee > ? ORDER BY payee LIMIT "
-                + PAGE, run, seal, after).stream().map(row -> new Due(row.get(0), row.get(1))).toList();
+    /** Returns the page of the copy that follows a payee. */
+    public List<Due> readPage(Connection connection, String run, String seal, String after) throws SQLException {
+        String query = "SELECT payee, amount" + OF_COPY + " AND payee > ? ORDER BY payee LIMIT " + PAGE;
+        return Due.readAll(connection, query, run, seal, after);
     }
 
-    /** The payees in that range who are paid, and need nothing more. */
-    public List<Due> sent(Connection connection, String run, String first, String last) throws SQLException {
-        return Dialect.query(connection, "SELECT payee, amount FROM leasehold_transfer WHERE run = ? AND payee "
-                + "BETWEEN ? AND ? AND state = 'sent' AND detail IS NULL", run, first, last).stream()
-                .map(row -> new Due(row.get(0), row.get(1))).toList();
+    /** Returns the payees in that range who are paid and need nothing more, with the amounts that they have got. */
+    public List<Due> readSent(Connection connection, String run, String first, String last) throws SQLException {
+        String query = "SELECT payee, amount FROM leasehold_transfer WHERE run = ? AND payee BETWEEN ? AND ? "
+                + "AND state = 'sent' AND detail IS NULL";
+        return Due.readAll(connection, query, run, first, last);
     }
 
-    /** A page of the payees that have a record. */
-    public List<String> recorded(Connection connection, String run, String after) throws SQLException {
-        return firsts(Dialect.query(connection, "SELECT payee FROM leasehold_transfer WHERE run = ? AND payee > ? "
-                + "ORDER BY payee LIMIT " + PAGE, run, after));
+    /** Returns a page of the payees that have a record. */
+    public List<String> readRecordedPayees(Connection connection, String run, String after) throws SQLException {
+        String query = "SELECT payee FROM leasehold_transfer WHERE run = ? AND payee > ? ORDER BY payee LIMIT " + PAGE;
+        return firstColumn(Dialect.query(connection, query, run, after));
     }
 
-    /** Adds those that the copy lacks, with the amount 0. */
+    /** Adds the payees that the copy lacks, with the amount 0. */
     public void addMissing(Connection connection, String run, String seal, List<String> payees) throws SQLException {
-        List<String> present = firsts(Dialect.query(connection, "SELECT payee" + OF_COPY + " AND payee IN ("
-                + String.join(", ", Collections.nCopies(payees.size(), "?")) + ")", join(run, seal, payees)));
-        for (String payee : payees.stream().filter(one -> !present.contains(one)).toList()) {
-            Dialect.query(connection, "INSERT INTO leasehold_due (run, seal, payee, amount) VALUES (?, ?, ?, '0')",
-                    run, seal, payee);
+        String marks = String.join(", ", Collections.nCopies(payees.size(), "?"));
+        String query = "SELECT payee" + OF_COPY + " AND payee IN (" + marks + ")";
+        List<String> present = firstColumn(Dialect.query(connection, query, parametersOf(run, seal, payees)));
+        for (String payee : payees) {
+            if (!present.contains(payee)) {
+                Dialect.query(connection, "INSERT INTO leasehold_due (run, seal, payee, amount) VALUES (?, ?, ?, '0')",
+                        run, seal, payee);
+            }
         }
     }
 
@@ -104,11 +119,12 @@ public class TransferTables {
         Dialect.query(connection, "DELETE" + OF_COPY, run, seal);
     }
 
-    /** That of the copy, or null. */
+    /** Returns the seal of the run's copy, or null if it has none. */
     public String readSeal(Connection connection, String run) throws SQLException {
         return Dialect.value(connection, "SELECT min(seal) FROM leasehold_due WHERE run = ?", run);
     }
 
+    /** Tells whether the bank has, or may have, any payment of the run. */
     public boolean mayHavePaid(Connection connection, String run) throws SQLException {
         String states = Stream.of(TransferState.values()).filter(state -> state.bank != TransferState.Bank.NO)
                 .map(state -> "'" + state.text() + "'").collect(Collectors.joining(", "));
@@ -116,24 +132,26 @@ public class TransferTables {
                 + ") LIMIT 1", run) != null;
     }
 
-    public Found read(Connection connection, String run, String seal, String payee) throws SQLException {
-        Map<String, String> row = new HashMap<>();
-        Interceptor.exempt(() -> {
-            try (PreparedStatement query = connection.prepareStatement(READ)) {
-                Dialect.bind(query, new Object[] {run, seal, payee, run, payee});
-                ResultSet rows = query.executeQuery();
-                ResultSetMetaData columns = rows.getMetaData();
-                for (int at = rows.next() ? columns.getColumnCount() : 0; at > 0; at--) {
-                    row.put(columns.getColumnLabel(at).toLowerCase(Locale.ROOT), rows.getString(at));
-                }
-                return null;
-            }
-        });
-        return new Found(row.get("due"), row.get("state") == null ? null : rowOf(row), "1".equals(row.get("noticed")),
-                !row.containsKey("noticed"));
+    /** Tells whether leasehold_transfer has only the columns of release 0.6.0. */
+    boolean hasOldSchema(Connection connection) throws SQLException {
+        return read(connection, "", "", "").hasOldSchema();
     }
 
-    /** In seconds. It is one clock for all hosts. */
+    /** The columns are read by name, because an older table has fewer. The query has a row even without a record. */
+    public StoredTransfer read(Connection connection, String run, String seal, String payee) throws SQLException {
+        Map<String, String> values = Interceptor.exempt(() -> {
+            try (PreparedStatement query = connection.prepareStatement(READ)) {
+                Dialect.bind(query, new Object[] {run, seal, payee, run, payee});
+                return firstRowByName(query.executeQuery());
+            }
+        });
+        TransferRow row = values.get("state") == null ? null : rowOf(values);
+        boolean hasNotices = "1".equals(values.get("noticed"));
+        boolean hasOldSchema = !values.containsKey("noticed");
+        return new StoredTransfer(values.get("due"), row, hasNotices, hasOldSchema);
+    }
+
+    /** Returns the database's time in epoch seconds, so that all hosts use one clock. */
     public long readClock(Connection connection) throws SQLException {
         return switch (Dialect.of(connection)) {
             case POSTGRESQL -> Long.parseLong(
@@ -143,39 +161,45 @@ public class TransferTables {
         };
     }
 
-    /** False unless the record is still {@code last}, which is null for none. A second insert throws. */
+    /**
+     * Writes the record, and returns false unless it was still {@code last}. If that is null, the row is inserted,
+     * which throws if another attempt was faster.
+     */
     public boolean write(Connection connection, String run, String payee, TransferRow last, TransferRow row,
-            boolean isOutdated) throws SQLException {
-        List<String> columns = FIELDS.subList(0, isOutdated ? FIELDS.indexOf("currency") : FIELDS.size());
-        String sql = last == null
-                ? "INSERT INTO leasehold_transfer (" + String.join(", ", columns) + ", run, payee) VALUES (?, ?"
-                        + ", ?".repeat(columns.size()) + ")"
-                : "UPDATE leasehold_transfer SET " + String.join(" = ?, ", columns)
-                        + " = ? WHERE run = ? AND payee = ? AND fence = ? AND state = ?";
-        Stream<Object> own = Stream.of(row.state().text(), row.amount(), row.fence(), row.keyNumber(), row.sends(),
-                row.failures(), row.receipt(), row.detail(), row.generation(), row.currency(), row.payment(),
-                row.keyedAt(), row.verdictText());
-        Object[] values = Stream.concat(own.limit(columns.size()),
-                last == null ? Stream.of(run, payee) : Stream.of(run, payee, last.fence(), last.state().text()))
-                .toArray();
-        return row.equals(last) || Interceptor.exempt(() -> {
-            try (PreparedStatement statement = connection.prepareStatement(sql)) {
-                Dialect.bind(statement, values);
-                return statement.executeUpdate() == 1;
-            }
-        });
+            boolean hasOldSchema) throws SQLException {
+        if (row.equals(last)) {
+            return true;
+        }
+        List<String> columns = hasOldSchema ? FIELDS.subList(0, FIELDS.indexOf("currency")) : FIELDS;
+        List<Object> values = new ArrayList<>(valuesOf(row).subList(0, columns.size()));
+        Collections.addAll(values, run, payee);
+        String sql;
+        if (last == null) {
+            sql = "INSERT INTO leasehold_transfer (" + String.join(", ", columns) + ", run, payee) VALUES (?, ?"
+                    + ", ?".repeat(columns.size()) + ")";
+        } else {
+            sql = "UPDATE leasehold_transfer SET " + String.join(" = ?, ", columns)
+                    + " = ? WHERE run = ? AND payee = ? AND fence = ? AND state = ?";
+            Collections.addAll(values, last.fence(), last.state().text());
+        }
+        return JobTable.changeOneRow(connection, sql, values.toArray());
     }
 
     public List<ReturnNotice> readNotices(Connection connection, String run, String payee) throws SQLException {
-        return Dialect.query(connection, "SELECT payment, receipt, reason, noticed_by, sequel FROM leasehold_return "
-                + "WHERE run = ? AND payee = ? ORDER BY payment, receipt", run, payee).stream()
-                .map(row -> new ReturnNotice(Integer.parseInt(row.get(0)), row.get(1), row.get(2), row.get(3) != null,
-                        row.get(4) == null ? TransferState.RETURNED : stateOf(row.get(4)))).toList();
+        String query = "SELECT payment, receipt, reason, noticed_by, sequel FROM leasehold_return "
+                + "WHERE run = ? AND payee = ? ORDER BY payment, receipt";
+        List<ReturnNotice> notices = new ArrayList<>();
+        for (List<String> row : Dialect.query(connection, query, run, payee)) {
+            boolean isCertain = row.get(3) != null;
+            TransferState nextState = row.get(4) == null ? TransferState.RETURNED : stateOf(row.get(4));
+            notices.add(new ReturnNotice(Integer.parseInt(row.get(0)), row.get(1), row.get(2), isCertain, nextState));
+        }
+        return notices;
     }
 
     /**
-     * The name and the payment of each transfer, in any period, that has had this id. It reads both tables whole. A
-     * disputed record has the id of its previous payment.
+     * Returns the name and the payment's number of each transfer, in any period, that has had this id. It reads both
+     * tables whole. A disputed record has the id of its previous payment.
      */
     public Map<String, Integer> findPayments(Connection connection, String receipt) throws SQLException {
         String query = "SELECT run, payee, CASE state WHEN 'disputed' THEN payment - 1 ELSE payment END "
@@ -191,34 +215,62 @@ public class TransferTables {
 
     public void addNotice(Connection connection, String run, String payee, ReturnNotice notice) throws SQLException {
         Dialect.query(connection, "UPDATE leasehold_transfer SET noticed = 1 WHERE run = ? AND payee = ?", run, payee);
-        Dialect.query(connection, "INSERT INTO leasehold_return (run, payee, payment, receipt, reason) "
-                + "VALUES (?, ?, ?, ?, ?)" + switch (Dialect.of(connection)) {
-                    case POSTGRESQL -> " ON CONFLICT DO NOTHING";
-                    case MYSQL -> " ON DUPLICATE KEY UPDATE reason = reason";
-                    case OTHER -> "";
-                }, run, payee, notice.payment(), notice.receipt(), notice.reason());
+        String insert = "INSERT INTO leasehold_return (run, payee, payment, receipt, reason) VALUES (?, ?, ?, ?, ?)";
+        String unlessPresent = switch (Dialect.of(connection)) {
+            case POSTGRESQL -> " ON CONFLICT DO NOTHING";
+            case MYSQL -> " ON DUPLICATE KEY UPDATE reason = reason";
+            case OTHER -> "";
+        };
+        Dialect.query(connection, insert + unlessPresent, run, payee, notice.payment(), notice.receipt(),
+                notice.reason());
     }
 
-    private static TransferRow rowOf(Map<String, String> row) {
-        String verdict = row.get("verdict");
-        return new TransferRow(stateOf(row.get("state")), row.get("amount"), Long.parseLong(row.get("fence")),
-                Integer.parseInt(row.get("key_number")), Integer.parseInt(row.get("sends")),
-                Integer.parseInt(row.get("failures")), row.get("receipt"), row.get("detail"),
-                Long.parseLong(row.get("generation")), row.get("currency"),
-                Integer.parseInt(row.getOrDefault("payment", "1")),
-                row.get("keyed_at") == null ? null : Long.valueOf(row.get("keyed_at")),
-                verdict == null ? null : TransferState.Verdict.valueOf(verdict.toUpperCase(Locale.ROOT)));
+    private static Map<String, String> firstRowByName(ResultSet rows) throws SQLException {
+        Map<String, String> values = new HashMap<>();
+        ResultSetMetaData columns = rows.getMetaData();
+        if (rows.next()) {
+            for (int column = columns.getColumnCount(); column > 0; column--) {
+                values.put(columns.getColumnLabel(column).toLowerCase(Locale.ROOT), rows.getString(column));
+            }
+        }
+        return values;
+    }
+
+    /** Returns the values in the order of {@link #FIELDS}. */
+    private static List<Object> valuesOf(TransferRow row) {
+        return Arrays.asList(row.state().text(), row.amount(), row.fence(), row.keyNumber(), row.sends(),
+                row.failures(), row.receipt(), row.detail(), row.generation(), row.currency(), row.payment(),
+                row.keyedAt(), row.verdictText());
+    }
+
+    private static TransferRow rowOf(Map<String, String> values) {
+        String keyedAt = values.get("keyed_at");
+        String verdict = values.get("verdict");
+        return new TransferRow(
+                stateOf(values.get("state")),
+                values.get("amount"),
+                Long.parseLong(values.get("fence")),
+                Integer.parseInt(values.get("key_number")),
+                Integer.parseInt(values.get("sends")),
+                Integer.parseInt(values.get("failures")),
+                values.get("receipt"),
+                values.get("detail"),
+                Long.parseLong(values.get("generation")),
+                values.get("currency"),
+                Integer.parseInt(values.getOrDefault("payment", "1")),
+                keyedAt == null ? null : Long.valueOf(keyedAt),
+                verdict == null ? null : Verdict.valueOf(verdict.toUpperCase(Locale.ROOT)));
     }
 
     private static TransferState stateOf(String text) {
         return TransferState.valueOf(text.toUpperCase(Locale.ROOT));
     }
 
-    private static Object[] join(String run, String seal, List<?> more) {
+    private static Object[] parametersOf(String run, String seal, List<?> more) {
         return Stream.concat(Stream.of(run, seal), more.stream()).toArray();
     }
 
-    private static List<String> firsts(List<List<String>> rows) {
+    private static List<String> firstColumn(List<List<String>> rows) {
         return rows.stream().map(row -> row.get(0)).toList();
     }
 }

@@ -4,36 +4,31 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A text of the catalogue, and the code at its end. {@link Say} has the texts.
+ * An entry of the catalogue. {@link Say} has all of them.
  *
- * @param code null if it has none
+ * @param code the code of its finding, or null for a plain phrase
+ * @param template the text, with numbered holes such as {@code {0}}
  */
 public record Message(String code, String template) {
-    private static final Pattern ENDING = Pattern.compile(" \\[([a-z_]+)]\\z");
     private static final Pattern HOLE = Pattern.compile("\\{(\\d)}");
 
-    /** A value may be another message, which then gives up its code for this one's. */
+    /** Fills the holes, and returns the text as people read it, with the code at its end. */
     public String of(Object... values) {
+        return reason(values).toString();
+    }
+
+    /** Fills the holes, and keeps the code as a field. Use this wherever a program needs the code. */
+    public Reason reason(Object... values) {
         String text = HOLE.matcher(template).replaceAll(hole -> {
-            String value = String.valueOf(values[Integer.parseInt(hole.group(1))]);
-            return Matcher.quoteReplacement(code == null ? value : withoutCode(value));
+            Object value = values[Integer.parseInt(hole.group(1))];
+            return Matcher.quoteReplacement(textOf(value));
         });
-        return code == null ? text : text + " [" + code + "]";
+        return new Reason(text, code);
     }
 
-    /** Null if the text is null, or has no code. */
-    public static String codeOf(String text) {
-        Matcher ending = ENDING.matcher(text == null ? "" : text);
-        return ending.find() ? ending.group(1) : null;
-    }
-
-    public static String withoutCode(String text) {
-        return ENDING.matcher(text).replaceFirst("");
-    }
-
-    /** Keeps the code at the end. */
-    public static String extend(String text, String more) {
-        String body = withoutCode(text);
-        return body + more + text.substring(body.length());
+    /** A text shows only one code, so a finding that is quoted in another finding loses its own. */
+    private String textOf(Object value) {
+        String text = String.valueOf(value);
+        return code == null ? text : Reason.parse(text).text();
     }
 }

@@ -10,7 +10,7 @@ import java.util.Objects;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 import leasehold.internal.basis.Digests;
-import leasehold.internal.job.period.PeriodWork;
+import leasehold.internal.job.chunks.ChunkProbe;
 import leasehold.internal.job.store.HeldPeriod;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobTable;
@@ -31,19 +31,19 @@ public final class BatchPosition {
         }
     }
 
-    private final PeriodWork period;
+    private final BatchOwner owner;
     private final HeldPeriod held;
     private final String step;
     private final Tally earlier;
-    /** Held from a chunk's last statement to its end, because the position is one row. */
+    /** A chunk holds this lock from its last statement to its end, because the position is one row. */
     private final ReentrantLock committing = new ReentrantLock();
     private Tally skipped = Tally.NONE;
     private Tally written;
-    /** Null before the first commit. */
+    /** The step's row is null before its first commit. */
     private JobRow row;
 
-    public BatchPosition(PeriodWork period, HeldPeriod held, String step, JobRow row) {
-        this.period = period;
+    BatchPosition(BatchOwner owner, HeldPeriod held, String step, JobRow row) {
+        this.owner = owner;
         this.held = held;
         this.step = step;
         this.row = row;
@@ -56,38 +56,38 @@ public final class BatchPosition {
         written = earlier;
     }
 
-    public synchronized boolean hasCaughtUp() {
+    synchronized boolean hasCaughtUp() {
         return skipped.equals(earlier);
     }
 
     /** The items of one transaction. */
     public final class Chunk {
-        private Tally left = Tally.NONE;
+        private Tally skippedHere = Tally.NONE;
         private Tally added = Tally.NONE;
         private JobRow next;
 
         /** Returns the items that no earlier attempt has written. */
         public <T> List<T> select(List<T> items, Function<? super T, ?> keyOf) {
             List<T> fresh = new ArrayList<>();
-            boolean isOther;
+            boolean areOtherItems;
             synchronized (BatchPosition.this) {
                 for (T item : items) {
                     if (skipped.count < earlier.count) {
                         skipped = skipped.plus(1, hash(keyOf.apply(item)));
-                        left = left.plus(1, hash(keyOf.apply(item)));
+                        skippedHere = skippedHere.plus(1, hash(keyOf.apply(item)));
                     } else {
                         fresh.add(item);
                     }
                 }
-                isOther = skipped.count == earlier.count && !hasCaughtUp();
+                areOtherItems = skipped.count == earlier.count && !hasCaughtUp();
             }
-            if (isOther) {
-                period.misfit("the step " + step + " reads other items, or in another order");
+            if (areOtherItems) {
+                owner.refuseSteps("the step " + step + " reads other items, or in another order");
             }
             return fresh;
         }
 
-        /** Call it before the writer, which may change the items, and only count the result if that returns. */
+        /** Call this before the writer, which may change the items. Run the result only if the writer returns. */
         public <T> Runnable count(List<T> items, Function<? super T, ?> keyOf) {
             long hashes = items.stream().mapToLong(item -> hash(keyOf.apply(item))).sum();
             return () -> added = added.plus(items.size(), hashes);
@@ -97,22 +97,27 @@ public final class BatchPosition {
             return added.count > 0;
         }
 
-        void beforeCommit(Connection connection, PartNote note) throws SQLException {
-            if (hasAdded()) {
-                committing.lock();
-                Tally sum = written.plus(added.count, added.keys);
-                String position = Wire.object().put("items", sum.count).put("keys", sum.keys).toString();
-                JobRow after = (row != null ? row : JobRow.of(held.run().fence(), 0, RowState.Part.WORKING))
-                        .next(RowState.Part.WORKING, position).noting(note);
-                next = row != null ? held.history().replace(connection, step, row, after)
-                        : held.history().add(connection, step, after);
+        void beforeCommit(Connection connection, ChunkProbe probe) throws SQLException {
+            if (!hasAdded()) {
+                return;
+            }
+            PartNote note = probe.measure(false);
+            committing.lock();
+            Tally sum = written.plus(added.count, added.keys);
+            String position = Wire.object().put("items", sum.count).put("keys", sum.keys).toString();
+            JobRow before = row != null ? row : JobRow.of(held.run().fence(), 0, RowState.Part.WORKING);
+            JobRow after = before.next(RowState.Part.WORKING, position).withNote(note);
+            if (row == null) {
+                next = held.store().add(connection, step, after);
+            } else {
+                next = held.store().replace(connection, step, row, after);
             }
         }
 
         void end(boolean hasCommitted) {
             if (!hasCommitted) {
                 synchronized (BatchPosition.this) {
-                    skipped = skipped.plus(-left.count, -left.keys);
+                    skipped = skipped.plus(-skippedHere.count, -skippedHere.keys);
                 }
             } else if (next != null) {
                 written = written.plus(added.count, added.keys);
@@ -122,7 +127,7 @@ public final class BatchPosition {
                 committing.unlock();
             }
             if (hasCommitted && next != null) {
-                period.committed(step, next);
+                owner.committed(step, next);
             }
         }
     }

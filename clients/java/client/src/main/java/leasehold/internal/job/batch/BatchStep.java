@@ -9,15 +9,18 @@ import leasehold.LeaseException;
 import leasehold.NotCommittedException;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.job.chunks.ChunkLoop;
+import leasehold.internal.job.chunks.ChunkProbe;
 import leasehold.internal.job.chunks.OutputMonitor;
+import leasehold.internal.job.chunks.PartMonitor;
 import leasehold.internal.job.output.TableUsage;
-import leasehold.internal.job.period.PeriodWork;
 import leasehold.internal.job.store.HeldPeriod;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.PartNote;
 import leasehold.internal.job.store.RowState;
+import leasehold.internal.job.store.TransactionScope;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Reason;
 import leasehold.internal.text.Say;
 
 /**
@@ -27,112 +30,121 @@ import leasehold.internal.text.Say;
 public final class BatchStep {
     private static final int NAME_CHARACTERS = 100;
 
-    private final PeriodWork period;
+    private final BatchWork batch;
+    private final BatchOwner owner;
     private final HeldPeriod held;
     private final String name;
-    private final OutputMonitor.Part counts;
-    /** Whether an earlier attempt has left it a position. */
+    private final PartMonitor monitor;
+    /** This is set if an earlier attempt has left the step a position. */
     private final boolean hasEarlierItems;
-    /** Whether it has written in a chunk's own transaction. */
+    /** This is set once the step has written in a chunk's own transaction. */
     private volatile boolean hasWritten;
-    /** Null until a LeasedWriter has been called. */
-    private volatile BatchPosition items;
-    /** What the step's last row without a position says. Null if it has none. */
-    private volatile PartNote loose;
+    /** The position is null until a LeasedWriter has been called. */
+    private volatile BatchPosition position;
+    /** A step without a position leaves marker rows. This is the note of its last one, or null. */
+    private volatile PartNote markerNote;
     private volatile boolean isUncounted;
-    /** Whether this attempt has committed an item. */
+    /** This is set once this attempt has committed an item. */
     private volatile boolean hasAdvanced;
     private volatile boolean acceptsFailedWriter;
 
-    public BatchStep(PeriodWork period, HeldPeriod held, String name, OutputMonitor all) {
-        this.period = period;
+    BatchStep(BatchWork batch, BatchOwner owner, HeldPeriod held, String name, OutputMonitor outputMonitor) {
+        this.batch = batch;
+        this.owner = owner;
         this.held = held;
         this.name = name;
         JobRow row = held.record().parts.get(name);
-        counts = all.new Part(name, row);
+        monitor = outputMonitor.follow(name, row);
         hasEarlierItems = row != null && row.commits() > 0;
     }
 
-    /** Comes before the transaction's first statement. */
+    /** Call this before the transaction's first statement. */
     public Chunk begin(Connection connection) throws SQLException {
         var chunk = new Chunk(connection);
-        period.batch().enter(chunk);
+        batch.enter(chunk);
         return chunk;
     }
 
     /** Batch does not say which chunk is the last, so the output is counted after the step. */
-    public void end() {
-        if (isUncounted && held.declared().output().isDeclared() && !period.hasHalt()) {
-            isUncounted = false;
-            try {
-                OutputMonitor.Part.Probe[] probe = {null};
-                ChunkLoop.transact(held.history(), held.run(),
-                        (open, scope) -> (probe[0] = counts.open(open.connection())).measure(true));
-                probe[0].committed();
-            } catch (LeaseException error) { // Batch must still record the step, and the attempt's end counts again
-                Link.LOG.warn("{}", error.getMessage());
-            }
+    void end() {
+        if (!isUncounted || !held.spec().output().isDeclared() || owner.hasHalt()) {
+            return;
+        }
+        isUncounted = false;
+        try {
+            ChunkProbe counted = TransactionScope.run(held.store(), held.run(), (transaction, scope) -> {
+                ChunkProbe probe = monitor.openProbe(transaction.connection());
+                probe.measure(true);
+                return probe;
+            });
+            counted.committed();
+        } catch (LeaseException error) { // Batch must still record the step, and the completion counts again.
+            Link.LOG.warn("{}", error.getMessage());
         }
     }
 
-    /** Also those of chunks that only read, and so store nothing. */
-    public TableUsage touched() {
-        return counts.touched();
+    /** Returns the tables that the step has used, also in chunks that only read and so store no note. */
+    TableUsage tables() {
+        return monitor.tables();
     }
 
-    public boolean hasCaughtUp() {
-        return items == null || items.hasCaughtUp();
+    boolean hasCaughtUp() {
+        return position == null || position.hasCaughtUp();
     }
 
-    public boolean isWriter() {
-        return hasWritten || items != null || loose != null;
+    boolean isWriter() {
+        return hasWritten || position != null || markerNote != null;
     }
 
-    public boolean hasReplayed() {
-        return hasEarlierItems && items != null;
+    boolean hasReplayed() {
+        return hasEarlierItems && position != null;
     }
 
-    private synchronized BatchPosition openItems(Connection connection) {
-        if (items == null) {
-            period.admitBatchStep(name, connection);
-            items = new BatchPosition(period, held, name, held.record().parts.get(name));
-            period.batch().checkReplay();
+    private synchronized BatchPosition openPosition(Connection connection) {
+        if (position == null) {
+            owner.admitBatchStep(name, connection);
+            position = new BatchPosition(owner, held, name, held.record().parts.get(name));
+            batch.checkReplay();
         }
-        return items;
+        return position;
     }
 
-    /** One transaction. */
+    /** One transaction of the step. */
     public final class Chunk {
         final Connection connection;
-        /** Whether it began before the step had read the items of earlier attempts again. */
-        final boolean isReplay = hasEarlierItems && (items == null || !items.hasCaughtUp());
+        /** This is set if the chunk began before the step had read all items of earlier attempts again. */
+        final boolean isReplay = hasEarlierItems && (position == null || !position.hasCaughtUp());
         int otherCommits;
-        private final OutputMonitor.Part.Probe probe;
-        /** Null unless the chunk must undo writes that it repeats. */
+        private final ChunkProbe probe;
+        /** The savepoint is null unless the chunk must undo writes that it repeats. */
         private final Savepoint beginning;
-        private BatchPosition.Chunk own;
+        /** The items are null unless a LeasedWriter has been called in this chunk. */
+        private BatchPosition.Chunk items;
         /** What the connection's count of writes would be if only the wrapped writer had written. */
         private long expectedWrites;
         private boolean hasOtherWrites;
         private boolean hasFailedWriter;
-        /** Of one call of the writer, and of all that have returned. */
+        /** This is the largest number of items in one call of the writer. */
         private int mostItems;
+        /** This counts the items of all calls of the writer that have returned. */
         private int writtenItems;
         private boolean hasEndedWork;
-        private String looseKey;
-        private JobRow looseRow;
+        private String markerKey;
+        private JobRow markerRow;
 
         private Chunk(Connection connection) throws SQLException {
             this.connection = connection;
-            probe = counts.open(connection);
-            beginning = isReplay && period.mustGoOn() ? connection.setSavepoint() : null;
+            probe = monitor.openProbe(connection);
+            beginning = isReplay && owner.isLenient() ? connection.setSavepoint() : null;
             expectedWrites = Interceptor.countWrites(connection);
         }
 
-        /** Gives the step a position. */
+        /** Gives the step a position, and returns this chunk's share of it. */
         public BatchPosition.Chunk items() {
-            own = own != null ? own : openItems(connection).new Chunk();
-            return own;
+            if (items == null) {
+                items = openPosition(connection).new Chunk();
+            }
+            return items;
         }
 
         /** Calls the wrapped writer. The framework's buffered writes are sent, where it matters whose they are. */
@@ -151,92 +163,116 @@ public final class BatchStep {
                     flush.run();
                 }
             } catch (Exception error) {
-                hasFailedWriter |= Interceptor.countWrites(connection) != before
-                        || !hadBuffered && hasBuffered.getAsBoolean();
+                boolean hasSentWrites = Interceptor.countWrites(connection) != before;
+                if (hasSentWrites || (!hadBuffered && hasBuffered.getAsBoolean())) {
+                    hasFailedWriter = true;
+                }
                 throw error;
             } finally {
                 expectedWrites += Interceptor.countWrites(connection) - before;
             }
         }
 
-        /** Whether it still matters what this transaction writes. */
+        /** Tells whether it still matters what this transaction writes. */
         public boolean isWatched() {
-            return !hasEndedWork && (probe.isProbing() || probe.mayAsk() || hasEarlierItems || otherCommits > 0);
+            if (hasEndedWork) {
+                return false;
+            }
+            return probe.awaitsFirstWrite() || probe.mayAskForTables() || hasEarlierItems || otherCommits > 0;
         }
 
-        /** Comes after the user's writes have been flushed, and before Batch writes its own tables. Idempotent. */
+        /** Call this after the application's writes are flushed, and before Batch writes its tables. Idempotent. */
         public void endWork() throws SQLException {
-            if (!hasEndedWork) {
-                noteWrites();
-                probe.noteWrites(Interceptor.mayHaveWritten(connection));
-                probe.noteTables(false);
-                if (beginning != null && hasOtherWrites && own != null && !own.hasAdded()) {
-                    connection.rollback(beginning);
-                    hasOtherWrites = false;
-                    period.batch().doubt(Say.REPLAY_DIFFERS.of("the step '" + name + "' read the items of an earlier "
-                            + "attempt again, and what a processor or listener wrote in those chunks was rolled back. "
-                            + "That can lose such writes only if the chunk size has changed"));
-                }
+            if (hasEndedWork) {
+                return;
+            }
+            noteWrites();
+            probe.noteWrites(Interceptor.mayHaveWritten(connection));
+            probe.noteTables(false);
+            boolean hasOnlyEarlierItems = items != null && !items.hasAdded();
+            if (beginning != null && hasOtherWrites && hasOnlyEarlierItems) {
+                connection.rollback(beginning);
+                hasOtherWrites = false;
+                batch.addDoubt(Say.REPLAY_DIFFERS.reason("the step '" + name + "' read the items of an earlier "
+                        + "attempt again, and what a processor or listener wrote in those chunks was rolled back. "
+                        + "That can lose such writes only if the chunk size has changed"));
             }
         }
 
         public void beforeCommit() throws SQLException {
             endWork();
             if (repeatsWrite()) {
-                period.misfit("the step '" + name + "' writes outside a LeasedWriter, which continuing would repeat");
+                owner.refuseSteps(
+                        "the step '" + name + "' writes outside a LeasedWriter, which continuing would repeat");
             }
             if (hasFailedWriter) {
-                judgeFailedWriter();
+                checkFailedWriter();
             }
             boolean isApart = !hasWritten && otherCommits > 0;
             if (isApart) {
                 probe.noteWritesApart();
             }
-            if (period.defers(false)) {
+            if (owner.defersComparison(false)) {
                 probe.noteUncompared();
             }
-            if (own != null && !isApart) {
-                own.beforeCommit(connection, own.hasAdded() ? probe.measure(false) : null);
+            if (items != null && !isApart) {
+                items.beforeCommit(connection, probe);
             } else if (isApart || Interceptor.mayHaveWritten(connection)) {
-                addLooseRow(probe.measure(false));
+                addMarkerRow(probe.measure(false));
             }
-            if (own != null || isApart || Interceptor.mayHaveWritten(connection)) {
-                period.beforeCommit(name, false);
+            if (items != null || isApart || Interceptor.mayHaveWritten(connection)) {
+                owner.beforeCommit(name, false);
             }
         }
 
         public void end(boolean hasCommitted) {
-            period.batch().leave();
+            batch.leave();
             if (hasCommitted) {
-                probe.committed();
-                isUncounted = true;
-                hasAdvanced |= own != null && own.hasAdded();
+                afterCommit();
             } else {
-                noteWrites();
-                if (repeatsWrite() || !hasWritten && otherCommits > ChunkLoop.AUDIT_COMMITS) {
-                    period.batch().noteTear();
-                }
-            }
-            if (own != null) {
-                own.end(hasCommitted);
-            }
-            if (hasCommitted && own == null) {
-                held.record().batchChunks.merge(Wire.reason(name, NAME_CHARACTERS), 1L, Long::sum);
-            }
-            if (hasCommitted && looseRow != null) {
-                loose = PartNote.of(looseRow);
-                period.committed(looseKey, looseRow);
-            } else if (hasCommitted && loose != null && own == null) {
-                period.afterChunk();
+                afterRollback();
             }
         }
 
-        /** The next attempt gets past a passing error. An item that it skips again would stop the job for good. */
-        private void judgeFailedWriter() {
-            String reason = Say.WRITER_REPEATS.of(name);
-            boolean isAgain = acceptsFailedWriter || held.run().attempt() > 1 && !hasAdvanced;
-            if (period.isStrict() || !isAgain || writtenItems >= mostItems) {
-                throw new NotCommittedException(held.run() + ": " + reason, null);
+        private void afterCommit() {
+            probe.committed();
+            isUncounted = true;
+            if (items != null) {
+                hasAdvanced |= items.hasAdded();
+                items.end(true);
+            } else {
+                held.record().batchChunks.merge(Wire.reason(name, NAME_CHARACTERS), 1L, Long::sum);
+            }
+            if (markerRow != null) {
+                markerNote = PartNote.of(markerRow);
+                owner.committed(markerKey, markerRow);
+            } else if (markerNote != null && items == null) {
+                owner.afterChunk();
+            }
+        }
+
+        private void afterRollback() {
+            noteWrites();
+            boolean hasOutputElsewhere = !hasWritten && otherCommits > ChunkLoop.AUDIT_COMMITS;
+            if (repeatsWrite() || hasOutputElsewhere) {
+                batch.noteTear();
+            }
+            if (items != null) {
+                items.end(false);
+            }
+        }
+
+        /**
+         * Refuses a chunk whose writer has failed after writing, so that the next attempt gets past a passing error. An
+         * item that is skipped again would stop the job for good, so a job that is not strict then goes on.
+         */
+        private void checkFailedWriter() {
+            Reason reason = Say.WRITER_REPEATS.reason(name);
+            boolean failsAtSamePlace = held.run().attempt() > 1 && !hasAdvanced;
+            boolean hasFailedBefore = acceptsFailedWriter || failsAtSamePlace;
+            boolean hasSkippedItem = writtenItems < mostItems;
+            if (owner.isStrict() || !hasFailedBefore || !hasSkippedItem) {
+                throw reason.prepend(held.run() + ": ").toException(text -> new NotCommittedException(text, null));
             }
             acceptsFailedWriter = true;
             probe.noteRepeat(reason);
@@ -252,19 +288,25 @@ public final class BatchStep {
 
         /** A processor and a listener also get the items that the writer leaves out. */
         private boolean repeatsWrite() {
-            return hasOtherWrites && (isReplay || hasEarlierItems && own == null);
+            boolean bypassesPosition = hasEarlierItems && items == null;
+            return hasOtherWrites && (isReplay || bypassesPosition);
         }
 
-        /** One row is enough, and one more each when the step first writes, finds rows, or uses another table. */
-        private void addLooseRow(PartNote note) throws SQLException {
-            if (loose == null || note.wrote() && !loose.wrote() || note.hasRows() && !loose.hasRows()
-                    || !note.touched().equals(loose.touched()) || note.uncompared() && !loose.uncompared()) {
+        /** One marker row makes a later attempt start over. Another is added only if its note says more. */
+        private void addMarkerRow(PartNote note) throws SQLException {
+            if (markerNote == null || saysMore(note, markerNote)) {
                 long fence = held.run().fence();
-                looseKey = Wire.reason(name, NAME_CHARACTERS) + " @" + fence + "."
-                        + period.batch().nextLooseNumber();
-                looseRow = held.history().add(connection, looseKey,
-                        JobRow.of(fence, 1, RowState.Part.WROTE_APART).noting(note));
+                markerKey = Wire.reason(name, NAME_CHARACTERS) + " @" + fence + "." + batch.nextMarkerNumber();
+                JobRow marker = JobRow.of(fence, 1, RowState.Part.WROTE_APART).withNote(note);
+                markerRow = held.store().add(connection, markerKey, marker);
             }
+        }
+
+        private static boolean saysMore(PartNote note, PartNote earlier) {
+            return (note.wrote() && !earlier.wrote())
+                    || (note.hasRows() && !earlier.hasRows())
+                    || (note.uncompared() && !earlier.uncompared())
+                    || !note.tables().equals(earlier.tables());
         }
     }
 }

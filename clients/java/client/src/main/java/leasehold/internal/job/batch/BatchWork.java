@@ -4,58 +4,59 @@ import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.LinkedHashMap;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.StringJoiner;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import leasehold.LeaseException;
 import leasehold.NotCommittedException;
 import leasehold.internal.job.chunks.OutputMonitor;
 import leasehold.internal.job.output.TableUsage;
-import leasehold.internal.job.period.PeriodWork;
 import leasehold.internal.job.store.HeldPeriod;
+import leasehold.internal.text.Reason;
 import leasehold.internal.text.Say;
 
 /** The Spring Batch jobs of one attempt: how they ended, and what they wrote beside their chunks. Thread-safe. */
 public final class BatchWork {
-    private record Failed(String reason, Throwable cause) {}
+    private record Failed(Reason reason, Throwable cause) {}
 
-    private static final int CAUSES = 20; // a chain of causes can be a circle
+    private static final int CAUSES = 20; // A chain of causes can be a circle.
 
-    private final PeriodWork period;
+    private final BatchOwner owner;
     private final HeldPeriod held;
-    private final OutputMonitor counts;
+    private final OutputMonitor monitor;
     private final Set<String> mayFail = ConcurrentHashMap.newKeySet();
     private final Map<String, BatchStep> steps = new ConcurrentHashMap<>();
-    private final AtomicLong looseRows = new AtomicLong();
+    private final AtomicLong markerRows = new AtomicLong();
     /** The chunk that a thread is in. */
-    private final ThreadLocal<BatchStep.Chunk> open = new ThreadLocal<>();
+    private final ThreadLocal<BatchStep.Chunk> openChunk = new ThreadLocal<>();
     private volatile boolean hasLaunched;
     private volatile boolean isTorn;
     private final Map<String, Long> skipped = new ConcurrentSkipListMap<>();
-    /** By the name of the Batch job, so that a later launch can make up for it. */
+    /** Failures are kept by the name of the Batch job, so that a later launch can make up for one. */
     private final Map<String, Failed> failures = new ConcurrentSkipListMap<>();
     /** The steps that have committed a write outside their chunks. */
     private final Set<String> writers = ConcurrentHashMap.newKeySet();
     private volatile Supplier<String> currentStep = () -> null;
-    /** The writes that a replay repeats, or makes from less than all items. */
+    /** These two note writes that a continued attempt repeats, or computes from less than all items. */
     private volatile boolean hasWritesInSteps;
     private volatile boolean hasWritesAroundSteps;
-    /** The tables of deletions outside the chunks. An unknown one is empty. */
+    /** The code has deleted from these tables outside its chunks. The empty name stands for an unknown table. */
     private final Set<String> deleted = ConcurrentHashMap.newKeySet();
-    /** What a strict job would have been refused for. */
-    private final Set<String> doubts = new ConcurrentSkipListSet<>();
+    /** A strict job would have been refused for these reasons. */
+    private final Set<Reason> doubts = new ConcurrentSkipListSet<>(Comparator.comparing(Reason::toString));
 
-    public BatchWork(PeriodWork period, HeldPeriod held, OutputMonitor counts) {
-        this.period = period;
+    public BatchWork(BatchOwner owner, HeldPeriod held, OutputMonitor monitor) {
+        this.owner = owner;
         this.held = held;
-        this.counts = counts;
+        this.monitor = monitor;
     }
 
     public void allowFailures(List<String> stepNames) {
@@ -63,18 +64,18 @@ public final class BatchWork {
     }
 
     /**
-     * Comes before a Batch job, whose readers must not see output that will be discarded.
+     * Call this before a Batch job, whose readers must not see output that will be discarded.
      *
      * @param stepOfThread gives null outside a step
      */
     public void launch(Supplier<String> stepOfThread) {
-        period.beforeLaunch();
+        owner.beforeLaunch();
         currentStep = stepOfThread;
         hasLaunched = true;
     }
 
     public BatchStep step(String name) {
-        return steps.computeIfAbsent(name, key -> new BatchStep(period, held, name, counts));
+        return steps.computeIfAbsent(name, key -> new BatchStep(this, owner, held, name, monitor));
     }
 
     public void endStep(String name) {
@@ -84,31 +85,57 @@ public final class BatchWork {
     }
 
     /**
-     * A flow can lead on from a failed step, and Batch then calls the job completed.
+     * Notes how a Batch job has ended. A flow can lead on from a failed step, and Batch then calls the job completed.
      *
      * @param failure null if the job completed
-     * @param failedSteps the error of each, in order
-     * @param hasFailedPartition whether one of them has failed with a partition, which has another name
+     * @param failedSteps the error of each failed step, in order
+     * @param hasFailedPartition whether one of them has failed in a partition, which has another name
      */
     public void end(String job, Throwable failure, Map<String, Throwable> failedSteps, boolean hasFailedPartition,
             Map<String, Long> skips) {
         skips.forEach((step, count) -> skipped.merge(step, count, Long::sum));
-        Map<String, Throwable> refused = new LinkedHashMap<>(failedSteps);
-        refused.keySet().removeAll(failure == null ? mayFail : Set.of());
-        if (failure == null && !hasFailedPartition && !period.isStrict() && held.record().hasOutput()
-                && refused.keySet().stream().noneMatch(this::hasWritten)) {
-            refused.forEach((step, error) -> doubt(Say.STEP_FAILED.of(step, rootOf(error))));
-            refused.clear();
-        }
-        String step = refused.keySet().stream().findFirst().orElse(null);
-        if (step == null && failure == null) {
+        Failed failed = failure == null
+                ? checkCompletedJob(failedSteps, hasFailedPartition)
+                : describeFailedJob(job, failure, failedSteps);
+        if (failed == null) {
             failures.remove(job);
-            return;
+        } else {
+            failures.put(job, failed);
         }
-        Throwable cause = step != null ? refused.get(step) : failure;
-        failures.put(job, new Failed(failure == null ? Say.STEP_FAILED.of(step, rootOf(cause))
-                : (step != null ? "the step '" + step + "' failed" : "the Batch job " + job + " did not complete")
-                        + ": " + rootOf(cause), cause));
+    }
+
+    /** Returns the first failed step that keeps the period from finishing, or null. */
+    private Failed checkCompletedJob(Map<String, Throwable> failedSteps, boolean hasFailedPartition) {
+        List<String> names = failedSteps.keySet().stream().filter(step -> !mayFail.contains(step)).toList();
+        boolean isOnlyDoubt = !hasFailedPartition && !owner.isStrict() && held.record().hasOutput()
+                && names.stream().noneMatch(this::hasWritten);
+        for (String step : names) {
+            Throwable error = failedSteps.get(step);
+            Reason reason = Say.STEP_FAILED.reason(step, rootOf(error));
+            if (!isOnlyDoubt) {
+                return new Failed(reason, error);
+            }
+            addDoubt(reason);
+        }
+        return null;
+    }
+
+    private static Failed describeFailedJob(String job, Throwable failure, Map<String, Throwable> failedSteps) {
+        if (failedSteps.isEmpty()) {
+            return new Failed(reasonOf(failure).prepend("the Batch job " + job + " did not complete: "), failure);
+        }
+        String step = failedSteps.keySet().iterator().next();
+        Throwable error = failedSteps.get(step);
+        return new Failed(reasonOf(error).prepend("the step '" + step + "' failed: "), error);
+    }
+
+    /** A refusal by the client keeps its finding when Batch passes it on. */
+    private static Reason reasonOf(Throwable error) {
+        Throwable root = rootOf(error);
+        if (root instanceof LeaseException refusal && refusal.finding().isPresent()) {
+            return Reason.of(refusal).prepend(refusal.getClass().getName() + ": ");
+        }
+        return Reason.plain(String.valueOf(root));
     }
 
     public boolean allowsFailures() {
@@ -123,72 +150,74 @@ public final class BatchWork {
         return steps.containsKey(name);
     }
 
-    /** Whether it is a step that has not read all items of earlier attempts again. */
+    /** Tells whether the name is that of a step that has not read all items of earlier attempts again. */
     public boolean isBehind(String name) {
         return hasStep(name) && !steps.get(name).hasCaughtUp();
     }
 
-    /** Whether a chunk has failed in a way that no later attempt can continue. */
+    /** Tells whether a chunk has failed in a way that no later attempt can continue. */
     public boolean isTorn() {
         return isTorn;
     }
 
-    public TableUsage touched() {
-        return steps.values().stream().map(BatchStep::touched).reduce(TableUsage.NONE, TableUsage::merge);
+    public TableUsage tables() {
+        return steps.values().stream().map(BatchStep::tables).reduce(TableUsage.NONE, TableUsage::merge);
     }
 
-    /** That of the chunk that this thread is in, or null. */
+    /** Returns the connection of the chunk that this thread is in, or null. */
     public Connection openConnection() {
-        return open.get() == null ? null : open.get().connection;
+        return openChunk.get() == null ? null : openChunk.get().connection;
     }
 
-    public void enter(BatchStep.Chunk chunk) {
-        open.set(chunk);
+    void enter(BatchStep.Chunk chunk) {
+        openChunk.set(chunk);
     }
 
-    public void leave() {
-        open.remove();
+    void leave() {
+        openChunk.remove();
     }
 
-    public void noteTear() {
+    void noteTear() {
         isTorn = true;
     }
 
-    /** For the key of a row that marks writes without a position. */
-    public long nextLooseNumber() {
-        return looseRows.incrementAndGet();
+    /** Returns a number for the key of a row that marks writes without a position. */
+    long nextMarkerNumber() {
+        return markerRows.incrementAndGet();
     }
 
-    /** Null if no Batch job has failed. */
-    public NotCommittedException findFailure() {
-        return failures.values().stream().findFirst()
-                .map(one -> new NotCommittedException(held.run() + " has not finished: " + one.reason, one.cause))
-                .orElse(null);
+    /** Throws if a Batch job has failed. */
+    public void requireSuccess() {
+        failures.values().stream().findFirst().ifPresent(failed -> {
+            throw failed.reason.prepend(held.run() + " has not finished: ")
+                    .toException(text -> new NotCommittedException(text, failed.cause));
+        });
     }
 
-    /** The same without the run's name. */
-    public String describeFailure() {
+    /** Returns why a Batch job has failed, or null if none has. */
+    public Reason findFailure() {
         return failures.values().stream().findFirst().map(Failed::reason).orElse(null);
     }
 
-    /** What operators must check once the period has finished. */
-    public List<String> describeDoubts() {
-        List<String> all = new ArrayList<>(doubts);
+    /** Returns what operators must check once the period has finished. */
+    public List<Reason> doubts() {
+        List<Reason> all = new ArrayList<>();
         if (!skipped.isEmpty()) {
-            all.add(0, Say.ITEMS_SKIPPED.of(skipped.entrySet().stream()
-                    .map(one -> one.getValue() + " in the step '" + one.getKey() + "'")
-                    .collect(Collectors.joining(", "))));
+            var counts = new StringJoiner(", ");
+            skipped.forEach((step, count) -> counts.add(count + " in the step '" + step + "'"));
+            all.add(Say.ITEMS_SKIPPED.reason(counts));
         }
+        all.addAll(doubts);
         return all;
     }
 
-    public void doubt(String reason) {
+    void addDoubt(Reason reason) {
         doubts.add(reason);
     }
 
     /** A write outside the job's own transactions is about to commit on these connections. */
     public void noteCommit(Collection<Connection> used) {
-        BatchStep.Chunk chunk = open.get();
+        BatchStep.Chunk chunk = openChunk.get();
         if (chunk != null && used.contains(chunk.connection)) {
             return;
         }
@@ -204,54 +233,64 @@ public final class BatchWork {
         }
     }
 
-    /** A step that has written, and never used the job's transaction manager; or null. */
+    /** Returns a step that has written but never used the job's transaction manager, or null. */
     public String findUnfollowedStep() {
         return writers.stream().filter(name -> !hasStep(name)).findFirst().orElse(null);
     }
 
     public void noteDelete(String table) {
-        if (open.get() == null) {
-            deleted.add(TableUsage.bare(table));
+        if (openChunk.get() == null) {
+            deleted.add(TableUsage.bareName(table));
         }
     }
 
-    /**
-     * Throws if leaving out the items of earlier attempts may give a wrong result. A job that cannot discard gets the
-     * benefit of the doubt for a listener that only keeps a history.
-     */
+    /** Throws if leaving out the items of earlier attempts may give a wrong result. A lenient job gets a doubt. */
     public void checkReplay() {
-        if (steps.values().stream().noneMatch(BatchStep::hasReplayed)) {
+        String fault = findReplayFault();
+        if (fault == null) {
             return;
         }
-        boolean mayHaveUndone = !deleted.isEmpty() && !held.declared().output().isDeclared();
-        String fault = hasWritesInSteps
-                ? "a step wrote outside its chunks, which a continued attempt repeats, or makes from too few items"
-                : hasWritesAroundSteps && (mayHaveUndone || period.canDiscard())
-                ? "it wrote outside its steps, which may undo or miss the items of an earlier attempt" : null;
-        if (fault != null && period.mustGoOn() && !mayHaveDeletedOutput()) {
-            doubt(Say.REPLAY_DIFFERS.of(fault));
-        } else if (fault != null) {
-            period.misfit(fault);
+        if (owner.isLenient() && !mayHaveDeletedOutput()) {
+            addDoubt(Say.REPLAY_DIFFERS.reason(fault));
+        } else {
+            owner.refuseSteps(fault);
         }
+    }
+
+    private String findReplayFault() {
+        if (steps.values().stream().noneMatch(BatchStep::hasReplayed)) {
+            return null;
+        }
+        if (hasWritesInSteps) {
+            return "a step wrote outside its chunks, which a continued attempt repeats, or makes from too few items";
+        }
+        // In a job that cannot discard, a listener that deletes nothing is taken to keep only a history.
+        boolean mayHaveUndone = !deleted.isEmpty() && !held.spec().output().isDeclared();
+        if (hasWritesAroundSteps && (mayHaveUndone || owner.canDiscard())) {
+            return "it wrote outside its steps, which may undo or miss the items of an earlier attempt";
+        }
+        return null;
     }
 
     private boolean mayHaveDeletedOutput() {
-        TableUsage output = held.record().sumNotes().touched();
-        return !deleted.isEmpty() && (!output.hasAllWrites() || deleted.contains("")
-                || !Collections.disjoint(deleted, output.writes()));
+        if (deleted.isEmpty()) {
+            return false;
+        }
+        TableUsage ofChunks = held.record().sumNotes().tables();
+        return !ofChunks.hasAllWrites() || deleted.contains("") || !Collections.disjoint(deleted, ofChunks.writes());
     }
 
-    /** In this attempt or an earlier one, also if that was rolled back. */
+    /** Tells whether the step is known to write, from this attempt or an earlier one. */
     private boolean hasWritten(String step) {
-        return writers.contains(step) || held.record().parts.containsKey(step)
-                || steps.containsKey(step) && steps.get(step).isWriter();
+        boolean hasWrittenInChunks = hasStep(step) && steps.get(step).isWriter();
+        return hasWrittenInChunks || writers.contains(step) || held.record().parts.containsKey(step);
     }
 
-    /** Batch wraps an error in its own, which say nothing about it. */
+    /** Unwraps an error from the exceptions of Batch, which say nothing about it. */
     private static Throwable rootOf(Throwable error) {
-        return Stream.iterate(error, one -> one != null, Throwable::getCause).limit(CAUSES)
-                .filter(one -> !one.getClass().getName().startsWith("org.springframework.batch.")
-                        && !one.getClass().getSimpleName().equals("RetryException"))
+        return Stream.iterate(error, cause -> cause != null, Throwable::getCause).limit(CAUSES)
+                .filter(cause -> !cause.getClass().getName().startsWith("org.springframework.batch.")
+                        && !cause.getClass().getSimpleName().equals("RetryException"))
                 .findFirst().orElse(error);
     }
 }

@@ -38,6 +38,11 @@ public final class Calendar {
             this.spellings = List.of(spellings);
         }
 
+        /** Reads what {@link #toString} has written. */
+        public static Unit parse(String text) {
+            return valueOf(text.toUpperCase(Locale.ROOT));
+        }
+
         @Override
         public String toString() {
             return name().toLowerCase(Locale.ROOT);
@@ -48,14 +53,14 @@ public final class Calendar {
         DATE(LocalDate::toString),
         DIGITS(day -> day.toString().replace("-", "")),
         MONTH(day -> day.toString().substring(0, "2026-06".length())),
-        MONTH_DIGITS(day -> MONTH.of.apply(day).replace("-", "")),
+        MONTH_DIGITS(day -> MONTH.format.apply(day).replace("-", "")),
         WEEK(day -> String.format(Locale.ROOT, "%d-W%02d", day.get(IsoFields.WEEK_BASED_YEAR),
                 day.get(IsoFields.WEEK_OF_WEEK_BASED_YEAR)));
 
-        private final Function<LocalDate, String> of;
+        private final Function<LocalDate, String> format;
 
-        Spelling(Function<LocalDate, String> of) {
-            this.of = of;
+        Spelling(Function<LocalDate, String> format) {
+            this.format = format;
         }
     }
 
@@ -81,14 +86,13 @@ public final class Calendar {
     private final Spelling spelling;
 
     public Calendar(Unit unit, String first, String zone, Duration delay) {
-        Days days = read(Objects.requireNonNull(first, "a calendar needs its first period"));
-        firstDay = days == null ? null : days.first;
-        spelling = days == null || unit == Unit.MONTH && firstDay.getDayOfMonth() != 1 ? null : unit.spellings.stream()
-                .filter(one -> one.of.apply(firstDay).equals(first)).findFirst().orElse(null);
+        Days days = daysOf(Objects.requireNonNull(first, "a calendar needs its first period"));
+        spelling = days == null ? null : findSpelling(unit, days.first, first);
         if (spelling == null) {
             throw new IllegalArgumentException("invalid first period \"" + first + "\": write a " + unit + " like "
                     + unit.examples);
         }
+        firstDay = days.first;
         if (firstDay.getYear() < FIRST_YEAR) {
             throw new IllegalArgumentException("invalid first period \"" + first + "\": it is before " + FIRST_YEAR);
         }
@@ -98,8 +102,22 @@ public final class Calendar {
         this.delay = checkDuration("delay", delay);
     }
 
+    /** Returns the spelling that gives a period with this first day that name, or null. */
+    private static Spelling findSpelling(Unit unit, LocalDate day, String name) {
+        if (unit == Unit.MONTH && day.getDayOfMonth() != 1) {
+            return null;
+        }
+        for (Spelling spelling : unit.spellings) {
+            if (spelling.format.apply(day).equals(name)) {
+                return spelling;
+            }
+        }
+        return null;
+    }
+
     public static ZoneId zoneOf(String name) {
-        if (!"UTC".equals(name) && !(ZoneId.getAvailableZoneIds().contains(name) && name.contains("/"))) {
+        boolean isRegion = ZoneId.getAvailableZoneIds().contains(name) && name.contains("/");
+        if (!isRegion && !"UTC".equals(name)) {
             throw new IllegalArgumentException("invalid zone \"" + name + "\": use UTC, or a region's name such as "
                     + "Asia/Seoul");
         }
@@ -113,7 +131,7 @@ public final class Calendar {
         return duration;
     }
 
-    /** A mistyped year would otherwise settle nothing, and raise no alarm. */
+    /** Throws if the first period is far ahead. A mistyped year would otherwise settle nothing, and raise no alarm. */
     public void requireNear(Instant now) {
         if (period(0).start().toInstant().isAfter(now.plus(YEAR))) {
             throw new IllegalArgumentException("invalid first period \"" + first + "\": it is more than 366 days in "
@@ -123,48 +141,56 @@ public final class Calendar {
 
     public PeriodSpan period(long number) {
         LocalDate day = firstDay.plus(number, unit.length);
-        return new PeriodSpan(spelling.of.apply(day), day.atStartOfDay(zone), day.plus(1, unit.length).atStartOfDay(zone));
+        LocalDate dayAfter = day.plus(1, unit.length);
+        return new PeriodSpan(spelling.format.apply(day), day.atStartOfDay(zone), dayAfter.atStartOfDay(zone));
     }
 
     public PeriodSpan following(PeriodSpan period) {
         return period(numberOf(period.name()) + 1);
     }
 
-    /** The periods that have ended at least the delay ago, oldest first. */
+    /** Returns the periods that have ended at least the delay ago, oldest first. */
     public Stream<PeriodSpan> due(Instant now) {
         LocalDate today = LocalDate.ofInstant(now.minus(delay), zone);
         return LongStream.range(0, unit.length.between(firstDay, today)).mapToObj(this::period);
     }
 
-    /** Negative for a name before the first, and null for one that this calendar would not spell. */
+    /** Returns the period's number, which is negative before the first. It is null for a name of another spelling. */
     public Long numberOf(String name) {
-        Days days = read(name);
-        long number = days == null ? 0 : unit.length.between(firstDay, days.first);
+        Days days = daysOf(name);
+        if (days == null) {
+            return null;
+        }
+        long number = unit.length.between(firstDay, days.first);
         return period(number).name().equals(name) ? number : null;
     }
 
-    /** Accepts the usual spellings of a month, an ISO week and a day. Null for any other name. */
-    public static Days read(String name) {
+    /** Reads the usual spellings of a month, an ISO week and a day. Returns null for any other name. */
+    public static Days daysOf(String name) {
         Matcher month = ANY_MONTH.matcher(name);
         Matcher week = ANY_WEEK.matcher(name);
         Matcher day = ANY_DAY.matcher(name);
         try {
             if (month.matches()) {
-                return new Days(LocalDate.of(number(month, 1, 1), number(month, 2, 2), 1), Unit.MONTH);
+                return new Days(LocalDate.of(number(month, 1), number(month, 2), 1), Unit.MONTH);
             }
-            if (week.matches()) { // the first week is the one with January 4
-                LocalDate fourth = LocalDate.of(number(week, 1, 1), 1, 4);
-                return new Days(fourth.plusDays(1 - fourth.getDayOfWeek().getValue())
-                        .plusWeeks(number(week, 2, 2) - 1), Unit.WEEK);
+            if (week.matches()) {
+                LocalDate inFirstWeek = LocalDate.of(number(week, 1), 1, 4); // The first week has January 4.
+                LocalDate firstMonday = inFirstWeek.plusDays(1 - inFirstWeek.getDayOfWeek().getValue());
+                return new Days(firstMonday.plusWeeks(number(week, 2) - 1), Unit.WEEK);
             }
-            return !day.matches() ? null
-                    : new Days(LocalDate.of(number(day, 1, 1), number(day, 2, 4), number(day, 3, 5)), Unit.DAY);
+            if (day.matches()) {
+                int monthGroup = day.group(2) != null ? 2 : 4; // The name has separators, or it has none.
+                LocalDate date = LocalDate.of(number(day, 1), number(day, monthGroup), number(day, monthGroup + 1));
+                return new Days(date, Unit.DAY);
+            }
+            return null;
         } catch (DateTimeException noSuchDate) {
             return null;
         }
     }
 
-    private static int number(Matcher found, int group, int otherwise) {
-        return Integer.parseInt(found.group(found.group(group) != null ? group : otherwise));
+    private static int number(Matcher found, int group) {
+        return Integer.parseInt(found.group(group));
     }
 }

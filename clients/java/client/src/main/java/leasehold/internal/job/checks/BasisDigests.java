@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import leasehold.internal.attempt.Checks.Source;
 import leasehold.internal.basis.FastDigest;
@@ -14,71 +13,87 @@ import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.text.Say;
 
 /**
- * An attempt's basis, in the form of the period's row: a digest of the guarded rows, one of each watched query, and one
- * of the earlier job. The version follows as a word, so that a client without plans never continues the period.
+ * The digests of what an attempt reads: first one of the guarded rows, then one of each watched query, and last one of
+ * the earlier job's period. {@link #findChange} notices a basis that has changed since an earlier attempt.
  */
 public final class BasisDigests {
-    /** In the plan's {@code watched}, the key of the earlier job's digest. */
-    public static final String AFTER = "after";
+    /** Among a plan's watched digests, the earlier job's digest has this key. */
+    public static final String EARLIER_JOB_KEY = "after";
 
+    /** This digest is null unless the job follows another, which has finished the period. */
+    public final String earlierJobDigest;
     private final List<Source> sources;
-    private final JobSpec declared;
-    /** Null unless the job follows another. */
-    public final String afterDigest;
+    private final JobSpec spec;
 
-    public BasisDigests(List<Source> basis, JobSpec declared, String afterDigest) {
-        this.declared = declared;
-        this.afterDigest = afterDigest;
-        sources = new ArrayList<>(basis);
-        if (declared.after() != null) {
-            sources.add(new Source("the period of the job " + declared.after(), Objects.toString(afterDigest, "")));
+    public BasisDigests(List<Source> rowsAndQueries, JobSpec spec, String earlierJobDigest) {
+        this.spec = spec;
+        this.earlierJobDigest = earlierJobDigest;
+        sources = new ArrayList<>(rowsAndQueries);
+        if (spec.hasEarlierJob()) {
+            String name = "the period of the job " + spec.earlierJob();
+            sources.add(new Source(name, Objects.toString(earlierJobDigest, "")));
         }
     }
 
+    /**
+     * Returns the text for the period's row. It ends with the version, so that no client without plans continues it.
+     */
     public String text() {
-        return sources.stream().map(Source::digest).collect(Collectors.joining(" "))
-                + (declared.version() > 0 ? " v" + declared.version() : "");
+        String digests = sources.stream().map(Source::digest).collect(Collectors.joining(" "));
+        return spec.version() > 0 ? digests + " v" + spec.version() : digests;
     }
 
-    /** Names what differs from the stored basis. Null if nothing does. */
-    public String findChange(String stored) {
-        List<String> old = digestsIn(stored);
-        List<String> forms = sources.stream().map(Source::digest).map(FastDigest::prefixOf).toList();
-        if (old.size() == sources.size() && !forms.equals(old.stream().map(FastDigest::prefixOf).toList())) {
-            return Say.OTHER_DIGEST_FORM.of();
+    /** Names what differs from the stored basis. Returns null if nothing does. */
+    public String findChange(String storedBasis) {
+        List<String> stored = digestsIn(storedBasis);
+        if (stored.size() != sources.size()) {
+            return "the list of what it reads changed";
         }
-        String names = old.size() != sources.size() ? "the list of what it reads"
-                : IntStream.range(0, old.size()).filter(i -> !old.get(i).equals(sources.get(i).digest()))
-                        .mapToObj(i -> sources.get(i).name()).collect(Collectors.joining(" and "));
-        return names.isEmpty() ? null : names + " changed";
-    }
-
-    /** Whether the guarded rows are those of the stored basis. */
-    public boolean hasSameRows(String stored) {
-        return digestsIn(stored).contains(sources.get(0).digest());
-    }
-
-    public boolean followsSamePeriod(String stored) {
-        return declared.after() == null || digestsIn(stored).contains(afterDigest);
-    }
-
-    /** The digests that the output was computed from, and that a calendar job compares again after the finish. */
-    public Map<String, String> toCompareLater(String stored) {
-        List<String> old = digestsIn(stored);
-        Map<String, String> digests = new HashMap<>();
-        if (declared.hasCalendar() && old.size() == sources.size()) {
-            List<String> keys = declared.watchKeys().get();
-            // The key names the form too, so that a client without that form passes over the digest.
-            IntStream.range(0, keys.size()).filter(i -> keys.get(i) != null)
-                    .forEach(i -> digests.put(FastDigest.prefixOf(old.get(i + 1)) + keys.get(i), old.get(i + 1)));
-            if (afterDigest != null && declared.release() == null) {
-                digests.put(AFTER, afterDigest);
+        List<String> changed = new ArrayList<>();
+        for (int index = 0; index < stored.size(); index++) {
+            Source source = sources.get(index);
+            if (!FastDigest.prefixOf(source.digest()).equals(FastDigest.prefixOf(stored.get(index)))) {
+                return Say.OTHER_DIGEST_FORM.of();
             }
+            if (!source.digest().equals(stored.get(index))) {
+                changed.add(source.name());
+            }
+        }
+        return changed.isEmpty() ? null : String.join(" and ", changed) + " changed";
+    }
+
+    public boolean hasSameGuardedRows(String storedBasis) {
+        return digestsIn(storedBasis).contains(sources.get(0).digest());
+    }
+
+    /** Tells whether the earlier job, if there is one, has not redone its period since the basis was stored. */
+    public boolean hasSameEarlierPeriod(String storedBasis) {
+        return !spec.hasEarlierJob() || digestsIn(storedBasis).contains(earlierJobDigest);
+    }
+
+    /** Returns the digests that the output was computed from, and that a calendar job compares after the finish. */
+    public Map<String, String> toCompareLater(String storedBasis) {
+        List<String> stored = digestsIn(storedBasis);
+        if (!spec.hasCalendar() || stored.size() != sources.size()) {
+            return Map.of();
+        }
+        Map<String, String> digests = new HashMap<>();
+        List<String> keys = spec.basis().watchKeys().get();
+        for (int index = 0; index < keys.size(); index++) {
+            if (keys.get(index) != null) {
+                String digest = stored.get(index + 1); // The guarded rows come first.
+                // The key names the form too, so that a client without that form passes over the digest.
+                digests.put(FastDigest.prefixOf(digest) + keys.get(index), digest);
+            }
+        }
+        if (earlierJobDigest != null && !spec.isRelease()) {
+            digests.put(EARLIER_JOB_KEY, earlierJobDigest);
         }
         return digests;
     }
 
-    public static List<String> digestsIn(String stored) {
-        return Stream.of(Objects.toString(stored, "").split(" ")).filter(word -> !word.startsWith("v")).toList();
+    /** Reads what {@link #text} has written, without the version. The text may be null. */
+    public static List<String> digestsIn(String storedBasis) {
+        return Stream.of(Objects.toString(storedBasis, "").split(" ")).filter(word -> !word.startsWith("v")).toList();
     }
 }

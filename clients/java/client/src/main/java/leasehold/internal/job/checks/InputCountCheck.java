@@ -3,44 +3,49 @@ package leasehold.internal.job.checks;
 import java.util.Collections;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
 import leasehold.LeaseException;
 import leasehold.internal.job.output.Output;
 import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Reason;
 import leasehold.internal.text.Say;
 
-/** Why a finished period's amounts may be wrong, beside what {@link Warnings} and Spring Batch find. */
-public final class InputCountCheck {
+/** Compares the rows of the earlier job's output with the counts at that job's finish. */
+final class InputCountCheck {
     private InputCountCheck() {}
 
     /**
-     * Describes the earlier job's output if its count is not the recorded one, unless this job writes it too; or null.
-     * A failure only warns, because the job may have no privilege on all of that output.
+     * Describes the first difference, or returns null. Output that this job writes too is not compared. A failure is
+     * only logged, because this job may lack the privilege to read all of that output.
      */
-    public static String findChangedInput(JobStore history, JobSpec declared, Set<String> ownWrites) {
-        if (declared.after() == null || declared.release() != null) {
+    static Reason find(JobStore store, JobSpec spec, Set<String> ownWrites) {
+        if (!spec.hasEarlierJob() || spec.isRelease()) {
             return null;
         }
-        String[] change = {null};
+        var change = new AtomicReference<Reason>();
         try {
-            Plan plan = Plan.of(history.of(declared.afterRun()).readPeriod());
-            Output output = plan.output(declared.period().name());
-            if (output.isDeclared() && Collections.disjoint(output.tables(), ownWrites)) {
-                history.transact(null, open -> change[0] = describe(declared, plan.rows(),
-                        output.count(open.connection())));
+            Plan plan = Plan.of(store.ofRun(spec.earlierRun()).readPeriod());
+            Output input = plan.output(spec.period().name());
+            if (input.isDeclared() && Collections.disjoint(input.tables(), ownWrites)) {
+                store.transactUnleased(connection -> change.set(compare(spec, plan, input.count(connection))));
             }
         } catch (LeaseException error) {
-            Link.LOG.warn(Say.INPUT_UNCOUNTED.of(history.run(), declared.after(), error.getMessage()));
+            Link.LOG.warn(Say.INPUT_UNCOUNTED.of(store.run(), spec.earlierJob(), error.getMessage()));
         }
-        return change[0];
+        return change.get();
     }
 
-    private static String describe(JobSpec declared, Map<String, Long> recorded, Map<String, Long> counts) {
-        return counts.keySet().stream().filter(entry -> recorded.containsKey(entry)
-                && !recorded.get(entry).equals(counts.get(entry))).findFirst()
-                .map(entry -> Say.INPUT_CHANGED.of(declared.after(), recorded.get(entry), entry.replace("\"", ""),
-                        counts.get(entry))).orElse(null);
+    private static Reason compare(JobSpec spec, Plan earlier, Map<String, Long> counts) {
+        for (String entry : counts.keySet()) {
+            Long recorded = earlier.rowCounts().get(entry);
+            Long found = counts.get(entry);
+            if (recorded != null && !recorded.equals(found)) {
+                return Say.INPUT_CHANGED.reason(spec.earlierJob(), recorded, entry.replace("\"", ""), found);
+            }
+        }
+        return null;
     }
 }

@@ -1,5 +1,6 @@
 package leasehold.internal.job.checks;
 
+import java.util.function.BooleanSupplier;
 import leasehold.internal.basis.Digests;
 import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.job.store.JobRow;
@@ -8,35 +9,43 @@ import leasehold.internal.job.store.RowState;
 import leasehold.internal.text.Say;
 
 /**
- * Whether a period has what it needs from outside.
+ * Says whether the earlier job has finished a period, and finds anything else for which the period must wait.
  *
- * @param obstacle why it must wait, or null
- * @param afterDigest stands for the finished period of the job that it follows; null if there is none
+ * @param obstacle why the earlier job makes the period wait, or null
+ * @param earlierJobDigest stands for the earlier job's finish; null if there is none
  */
-public record Readiness(String obstacle, String afterDigest) {
-    static final Readiness READY = new Readiness(null, null);
-
-    /** Calls the user's function, outside any transaction of the job. */
-    public static Readiness find(JobStore history, JobSpec declared) {
-        Readiness earlier = ofEarlierJob(history, declared);
-        if (earlier.obstacle == null && declared.release() != null) {
-            return new Readiness(declared.release().findObstacle(declared.period().name()), earlier.afterDigest);
+public record Readiness(String obstacle, String earlierJobDigest) {
+    /** Returns why the period must wait, or null. It calls the application, outside any transaction of the job. */
+    public static String findObstacle(JobStore store, JobSpec spec) {
+        Readiness earlierJob = ofEarlierJob(store, spec);
+        if (earlierJob.obstacle != null) {
+            return earlierJob.obstacle;
         }
-        return earlier.obstacle != null || declared.ready() == null || declared.ready().getAsBoolean() ? earlier
-                : new Readiness("its readiness function says no", earlier.afterDigest);
+        if (spec.isRelease()) {
+            return spec.release().findObstacle(spec.period().name());
+        }
+        BooleanSupplier ready = spec.schedule().ready();
+        return ready == null || ready.getAsBoolean() ? null : "its readiness function says no";
     }
 
-    public static Readiness ofEarlierJob(JobStore history, JobSpec declared) {
-        return declared.after() == null ? READY : of(declared.after(), history.of(declared.afterRun()).readPeriod());
+    public static Readiness ofEarlierJob(JobStore store, JobSpec spec) {
+        if (!spec.hasEarlierJob()) {
+            return new Readiness(null, null);
+        }
+        JobRow row = store.ofRun(spec.earlierRun()).readPeriod();
+        String digest = digestOfFinish(row);
+        if (digest != null) {
+            return new Readiness(null, digest);
+        }
+        if (row != null && row.is(RowState.Period.CLOSED)) {
+            return new Readiness(Say.EARLIER_CLOSED.of(spec.earlierJob()), null);
+        }
+        return new Readiness(Say.EARLIER_UNFINISHED.of(spec.earlierJob()), null);
     }
 
-    /** The row is that of the other job's period, or null. */
-    public static Readiness of(String job, JobRow row) {
-        if (row != null && row.is(RowState.Period.FINISHED)) {
-            return new Readiness(null, Digests.hash("after " + row.fence()));
-        }
-        return new Readiness(row != null && row.is(RowState.Period.CLOSED)
-                ? Say.EARLIER_CLOSED.of(job)
-                : Say.EARLIER_UNFINISHED.of(job), null);
+    /** Returns a digest that changes when the period is redone. It is null if the row is null or not finished. */
+    public static String digestOfFinish(JobRow period) {
+        boolean isFinished = period != null && period.is(RowState.Period.FINISHED);
+        return isFinished ? Digests.hash("after " + period.fence()) : null;
     }
 }

@@ -6,6 +6,7 @@ import java.util.Locale;
 import leasehold.LeaseException;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Reason;
 import leasehold.internal.text.Say;
 
 /** Tells the coordinator why a period that no lease holds is not being settled, so that operators see it. */
@@ -18,24 +19,46 @@ public interface Reporter {
     /** Tells the call that the period's completion has just found its basis unchanged. Nothing is sent. */
     default void noteCompared(String period) {}
 
-    /** The code and the reason are null if nothing is in the way. */
     default JsonNode report(String period, Code code, String reason) {
-        return send(period, code == null ? Wire.object() : Wire.object()
-                .put("code", code.name().toLowerCase(Locale.ROOT))
-                .put("reason", Wire.reason(reason, Wire.REASON_CHARACTERS)));
+        return send(period, dataOf(code, reason));
     }
 
-    /** For a call whose own outcome matters more. The answer is empty if none came. */
+    /** Reports that nothing holds the period up, which takes an earlier report back. */
+    default JsonNode reportNoObstacle(String period) {
+        return send(period, Wire.object());
+    }
+
+    /** Only logs a failure, for a caller whose own outcome matters more. The answer is then empty. */
     default JsonNode tryToReport(String period, Code code, String reason) {
+        return tryToSend(period, dataOf(code, reason));
+    }
+
+    default JsonNode tryToSend(String period, ObjectNode data) {
         try {
-            return report(period, code, reason);
+            return send(period, data);
         } catch (LeaseException error) {
             Link.LOG.warn(Say.REPORT_LOST.of("the period " + period, error.getMessage()));
             return Wire.object();
         }
     }
 
-    public static boolean isCancelled(JsonNode answer) {
+    /** Reports the period as blocked, and returns the error to throw, which names the run. */
+    default LeaseException refuse(String period, Object run, Reason reason) {
+        tryToReport(period, Code.BLOCKED, reason.toString());
+        return notBegun(run, reason);
+    }
+
+    static LeaseException notBegun(Object run, Reason reason) {
+        return reason.prepend(run + " did not begin: ").toException();
+    }
+
+    private static ObjectNode dataOf(Code code, String reason) {
+        return Wire.object()
+                .put("code", code.name().toLowerCase(Locale.ROOT))
+                .put("reason", Wire.reason(reason, Wire.REASON_CHARACTERS));
+    }
+
+    static boolean isCancelled(JsonNode answer) {
         return answer.path("state").asText().equals("cancelled");
     }
 }

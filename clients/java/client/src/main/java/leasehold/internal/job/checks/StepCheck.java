@@ -15,7 +15,9 @@ import leasehold.internal.job.store.Plan;
  * stopped before it writes, when the code has not yet named the rest. Not thread-safe.
  */
 public final class StepCheck {
-    /** The row of each of its parts has the key {@code name i/count}, or just the name if there is one. */
+    /**
+     * A step and its number of parts. A part's row has the key {@code name i/count}, or the name if it is the only one.
+     */
     public record Step(String name, int count) {
         private static final Pattern NUMBERED = Pattern.compile("(?s)(.+) \\d+/(\\d{1,9})");
 
@@ -24,17 +26,19 @@ public final class StepCheck {
             return parts.matches() ? new Step(parts.group(1), Integer.parseInt(parts.group(2))) : new Step(key, 1);
         }
 
-        /** Parts are numbered from 0. */
+        /** Returns the key of a part's row. Parts are numbered from 0. */
         public String key(int part) {
             return count == 1 ? name : name + " " + (part + 1) + "/" + count;
         }
     }
 
-    /** In the order in which the code named them. */
+    /** These are the steps of this attempt, with their numbers of parts, in the order in which the code named them. */
     public final Map<String, Integer> named = new LinkedHashMap<>();
+    /** Earlier attempts have named these steps. */
     private final Set<String> known;
+    /** These steps have committed chunks, with that many parts. */
     private final Map<String, Integer> committed = new HashMap<>();
-    private final boolean isSealed;
+    private final boolean hasAllSteps;
 
     public StepCheck(Plan plan, Map<String, JobRow> parts) {
         parts.forEach((key, row) -> {
@@ -44,7 +48,7 @@ public final class StepCheck {
         });
         known = new HashSet<>(plan.steps().keySet());
         parts.keySet().forEach(key -> known.add(Step.ofKey(key).name));
-        isSealed = plan.isSealed();
+        hasAllSteps = plan.hasAllSteps();
     }
 
     public boolean hasCommits(Step step) {
@@ -52,19 +56,19 @@ public final class StepCheck {
     }
 
     /**
-     * Why the step does not fit the committed ones, or null.
+     * Returns why the step does not fit the committed ones, or null.
      *
      * @param isInOrder whether the code names it at the same point in every attempt
      * @param suspectsNumbers whether pay-2 after pay-1 counts as a new division of the same work
      */
-    public String findMisfit(Step step, boolean isInOrder, boolean suspectsNumbers) {
+    public String findMismatch(Step step, boolean isInOrder, boolean suspectsNumbers) {
         if (hasCommits(step) && committed.get(step.name) != step.count) {
             return "its step '" + step.name + "' has " + step.count + " parts instead of " + committed.get(step.name);
         }
         if (committed.isEmpty() || known.contains(step.name) || named.containsKey(step.name)) {
             return null;
         }
-        if (isSealed) {
+        if (hasAllSteps) {
             return "its step '" + step.name + "' is new";
         }
         for (String earlier : committed.keySet()) {

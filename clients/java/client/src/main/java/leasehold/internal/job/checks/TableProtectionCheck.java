@@ -3,43 +3,24 @@ package leasehold.internal.job.checks;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.function.Supplier;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
-import javax.sql.DataSource;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
-import leasehold.internal.jdbc.Sources;
 import leasehold.internal.jdbc.Targets;
 import leasehold.internal.job.output.TableUsage;
+import leasehold.internal.job.spec.BasisSpec;
 import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.PartNote;
 import leasehold.internal.job.store.Plan;
+import leasehold.internal.text.Reason;
 import leasehold.internal.text.Say;
 
-/**
- * Compares the tables that a period's chunks have used with those that its job protects and discards.
- *
- * @param database that of the guards and watched queries
- * @param replica on which the watched queries are compared too, or null
- * @param types those of the resources that the period reads
- */
-public record TableProtectionCheck(List<String> exempt, DataSource database, DataSource replica, Supplier<Set<String>> types,
-        Supplier<List<Query>> watches) {
-    /** A guard by a fence column does not show its type. */
-    private static final String GUARDED_POSTGRESQL = """
-            SELECT c.relname, substring(t.tgname FROM '^lease_guard[.]([^.@]+)') FROM pg_trigger t
-              JOIN pg_class c ON c.oid = t.tgrelid WHERE t.tgname ~ '^lease_guard([.]|_edit$)'""";
-    private static final String GUARDED_MYSQL =
-            "SELECT table_name, SUBSTRING_INDEX(type, '@', 1) FROM lease_guard.node WHERE role <> 'cascade'";
-    private static final String TABLES = "SELECT table_name FROM information_schema.tables WHERE table_schema "
-            + "NOT IN ('information_schema', 'pg_catalog', 'mysql', 'performance_schema', 'sys')";
-    /** The tables with a trigger of the user's, and * if MySQL hides triggers from this login. */
+/** Compares the tables that a period's chunks have used with those that its job protects and discards. */
+public record TableProtectionCheck(JobStore store, JobSpec spec) {
+    /** This lists the tables with a trigger of the application's, and * if MySQL hides triggers from this login. */
     private static final String TRIGGERED_MYSQL = """
             SELECT event_object_table FROM information_schema.triggers
              WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, 12) <> 'lease_guard_'
@@ -54,124 +35,125 @@ public record TableProtectionCheck(List<String> exempt, DataSource database, Dat
             UNION SELECT table_name, referenced_table_name FROM information_schema.key_column_usage
              WHERE table_schema = DATABASE() AND referenced_table_name IS NOT NULL""";
 
-    /** The tables that the chunks have read although an edit would go unnoticed. What they write is theirs. */
-    public Set<String> findUnprotected(JobStore history, JobSpec declared, TableUsage touched) {
-        Set<String> left = undeclared(touched.reads(), declared);
-        left.removeAll(touched.writes());
-        if (!left.isEmpty()) {
-            left.removeAll(watchedTables());
+    /** Returns the tables that the chunks have read, but not written, and in which an edit would go unnoticed. */
+    Set<String> findUnprotected(TableUsage usage) {
+        Set<String> suspects = withoutDeclared(usage.reads());
+        suspects.removeAll(usage.writes());
+        if (!suspects.isEmpty()) {
+            suspects.removeAll(spec.basis().watchedTables());
         }
-        if (!left.isEmpty() && declared.after() != null) {
-            left.removeAll(Plan.of(history.of(declared.afterRun()).readPeriod()).output("").tables());
+        if (!suspects.isEmpty() && spec.hasEarlierJob()) {
+            Plan earlier = Plan.of(store.ofRun(spec.earlierRun()).readPeriod());
+            suspects.removeAll(earlier.output(spec.period().name()).tables());
         }
-        if (!left.isEmpty()) {
-            history.in(database).transact(null, open -> removeProtected(left, open.connection(), history.job()));
+        if (!suspects.isEmpty()) {
+            JobStore guarded = store.inDatabase(spec.basis().database());
+            guarded.transactUnleased(connection -> removeProtected(suspects, connection));
         }
-        if (!left.isEmpty()) {
-            history.transact(null, open -> removeSeeminglyRead(left, open.connection(), touched.writes()));
+        if (!suspects.isEmpty()) {
+            store.transactUnleased(connection -> removeSeeminglyRead(suspects, connection, usage.writes()));
         }
-        return left;
+        return suspects;
     }
 
     /**
-     * Describes what the chunks' code has updated only in other transactions, or null. A JPA reader also saves an
-     * entity that the chunk has merged, which is harmless. So this needs the server to show the chunks' writes.
+     * Describes what the chunks' code has updated only in other transactions, or returns null. A JPA reader also saves
+     * an entity that the chunk has merged, which is harmless. So the chunks' own writes must all be known.
      */
-    public String findUpdatedApart(Set<String> tables, JobSpec declared, TableUsage touched) {
-        Set<String> left = undeclared(tables, declared);
-        left.removeAll(touched.writes());
-        return left.isEmpty() || !touched.hasAllWrites() ? null : Say.UPDATED_APART.of(String.join(", ", left));
-    }
-
-    /** In the discard's transaction, once that has run: describes what only the chunks have written, or null. */
-    public String findUndiscarded(Connection connection, String job, JobSpec declared, TableUsage touched) throws SQLException {
-        Set<String> left = undeclared(touched.writes(), declared);
-        TableUsage discarded = left.isEmpty() ? null : TableUsage.find(connection, job);
-        if (discarded == null) {
+    Reason findUpdatedApart(Set<String> updated, TableUsage usage) {
+        Set<String> suspects = withoutDeclared(updated);
+        suspects.removeAll(usage.writes());
+        if (suspects.isEmpty() || !usage.hasAllWrites()) {
             return null;
         }
-        left.removeAll(discarded.writes());
-        return left.isEmpty() ? null : Say.UNDISCARDED_WRITE.of(String.join(", ", left), "onStartOver");
+        return Say.UPDATED_APART.reason(String.join(", ", suspects));
     }
 
     /**
-     * In the discard's transaction, once that has run: whether a server that could tell what the chunks have written
-     * has not, and their statements leave room for a write that the discard has missed.
+     * Describes what the chunks have written and the discard has not, or returns null. Call it in the discard's
+     * transaction, after the discard.
      */
-    public boolean isBlind(Connection connection, JobStore history, JobSpec declared, PartNote note) throws SQLException {
-        if (!note.wrote() || history.backend().isInProcess() || Dialect.of(connection) == Dialect.OTHER
-                || TableUsage.find(connection, history.job()) != null) {
-            return false;
+    public Reason findUndiscarded(Connection connection, TableUsage ofChunks) throws SQLException {
+        Set<String> suspects = withoutDeclared(ofChunks.writes());
+        if (suspects.isEmpty()) {
+            return null;
         }
-        Set<String> left = undeclared(note.touched().writes(), declared);
-        left.removeAll(TableUsage.ofStatements(connection).writes());
-        return !note.touched().hasAllWrites() || !left.isEmpty() || Dialect.of(connection) == Dialect.MYSQL
-                && Dialect.query(connection, TRIGGERED_MYSQL).stream().map(row -> TableUsage.bare(row.get(0)))
-                        .anyMatch(table -> table.equals("*") || note.touched().writes().contains(table));
+        TableUsage ofDiscard = TableUsage.find(connection, store.job());
+        if (ofDiscard == null) {
+            return null;
+        }
+        suspects.removeAll(ofDiscard.writes());
+        if (suspects.isEmpty()) {
+            return null;
+        }
+        return Say.UNDISCARDED_WRITE.reason(String.join(", ", suspects), "onStartOver");
     }
 
-    /** What to add to the cause when a watched query has changed. Empty if none reads a table that the chunks write. */
-    public String findOwnChange(TableUsage touched) {
-        Set<String> both = new TreeSet<>(touched.writes());
-        both.retainAll(watchedTables());
+    /**
+     * Tells whether the server has hidden which tables were written, and the chunks' statements leave room for a write
+     * that the discard has missed. Call it in the discard's transaction, after the discard.
+     */
+    public boolean isBlind(Connection connection, PartNote ofChunks) throws SQLException {
+        if (!ofChunks.wrote() || store.hooks().isInProcess() || Dialect.of(connection) == Dialect.OTHER) {
+            return false;
+        }
+        if (TableUsage.find(connection, store.job()) != null) {
+            return false;
+        }
+        TableUsage usage = ofChunks.tables();
+        Set<String> suspects = withoutDeclared(usage.writes());
+        suspects.removeAll(TableUsage.ofStatements(connection).writes());
+        return !usage.hasAllWrites() || !suspects.isEmpty() || mayHaveTrigger(connection, usage.writes());
+    }
+
+    /** Returns a hint for the error about a changed watched query. It is empty unless the chunks write its tables. */
+    public String findOwnChange(TableUsage usage) {
+        Set<String> both = new TreeSet<>(usage.writes());
+        both.retainAll(spec.basis().watchedTables());
         return both.isEmpty() ? "" : Say.OWN_CHANGE.of(String.join(", ", both));
     }
 
-    /** In lower case. */
-    public static Set<String> wordsOf(String sql) {
-        return Stream.of(sql.toLowerCase(Locale.ROOT).split("[^\\p{L}\\p{N}_$]+")).collect(Collectors.toSet());
+    private static boolean mayHaveTrigger(Connection connection, Set<String> tables) throws SQLException {
+        if (Dialect.of(connection) != Dialect.MYSQL) {
+            return false;
+        }
+        return Dialect.query(connection, TRIGGERED_MYSQL).stream()
+                .map(row -> TableUsage.bareName(row.get(0)))
+                .anyMatch(table -> table.equals("*") || tables.contains(table));
     }
 
-    public Set<String> watchedWords() {
-        return watches.get().stream().flatMap(query -> wordsOf(query.sql()).stream()).collect(Collectors.toSet());
+    /** Leaves out the job's output and its exempt tables. */
+    private Set<String> withoutDeclared(Set<String> tables) {
+        Set<String> rest = new TreeSet<>(tables);
+        rest.removeAll(spec.output().tables());
+        rest.remove(Targets.UNSEEN);
+        rest.removeAll(spec.basis().exemptTables());
+        return rest;
     }
 
-    public Set<String> watchedTables() {
-        return watches.get().stream().flatMap(query -> Sources.of(query.sql()).stream()).collect(Collectors.toSet());
-    }
-
-    /** The tables that a watched query names. */
-    public Set<String> findWatched(Connection connection) throws SQLException {
-        Set<String> tables = new TreeSet<>();
-        Dialect.query(connection, TABLES).forEach(row -> tables.add(TableUsage.bare(row.get(0))));
-        tables.retainAll(watchedWords());
-        return tables;
-    }
-
-    /** The tables of the guards of those types. */
-    public static Set<String> findGuarded(Connection connection, Set<String> types) throws SQLException {
-        String query = Dialect.of(connection) == Dialect.MYSQL ? GUARDED_MYSQL : GUARDED_POSTGRESQL;
-        return types.isEmpty() ? Set.of() : Dialect.query(connection, query).stream()
-                .filter(row -> row.get(1) == null || types.contains(row.get(1))).map(row -> TableUsage.bare(row.get(0)))
-                .collect(Collectors.toSet());
-    }
-
-    private Set<String> undeclared(Set<String> tables, JobSpec declared) {
-        Set<String> left = new TreeSet<>(tables);
-        left.removeAll(declared.output().tables());
-        left.remove(Targets.UNSEEN);
-        exempt.stream().map(TableUsage::bare).forEach(left::remove);
-        return left;
-    }
-
-    /** Planning a query locks the tables behind its views. */
-    private void removeProtected(Set<String> left, Connection connection, String job) throws SQLException {
-        left.removeAll(findGuarded(connection, types.get()));
-        for (Query query : left.isEmpty() ? List.<Query>of() : watches.get()) {
+    private void removeProtected(Set<String> suspects, Connection connection) throws SQLException {
+        suspects.removeAll(BasisSpec.findGuarded(connection, spec.basis().guardTypes().get()));
+        if (suspects.isEmpty()) {
+            return;
+        }
+        for (Query query : spec.basis().watches().get()) {
+            // Planning a query locks the tables behind its views, which shows that they are watched.
             Dialect.query(connection, "EXPLAIN " + query.sql(), query.parameters());
-            TableUsage planned = Objects.requireNonNullElse(TableUsage.find(connection, job), TableUsage.NONE);
-            left.removeAll(planned.reads());
+            TableUsage planned = Objects.requireNonNullElse(TableUsage.find(connection, store.job()), TableUsage.NONE);
+            suspects.removeAll(planned.reads());
         }
     }
 
-    private static void removeSeeminglyRead(Set<String> left, Connection connection, Set<String> writes)
+    private static void removeSeeminglyRead(Set<String> suspects, Connection connection, Set<String> writes)
             throws SQLException {
-        if (Dialect.of(connection) == Dialect.MYSQL) {
-            for (List<String> row : Dialect.query(connection, SEEMINGLY_READ_MYSQL)) {
-                List<String> tables = row.stream().filter(Objects::nonNull).map(TableUsage::bare).toList();
-                if (tables.size() == 1 || tables.stream().anyMatch(writes::contains)) {
-                    tables.forEach(left::remove);
-                }
+        if (Dialect.of(connection) != Dialect.MYSQL) {
+            return;
+        }
+        for (List<String> row : Dialect.query(connection, SEEMINGLY_READ_MYSQL)) {
+            List<String> tables = row.stream().filter(Objects::nonNull).map(TableUsage::bareName).toList();
+            boolean isView = tables.size() == 1;
+            if (isView || tables.stream().anyMatch(writes::contains)) {
+                tables.forEach(suspects::remove);
             }
         }
     }

@@ -2,15 +2,16 @@ package leasehold.internal.job.checks;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Timestamp;
 import java.time.Instant;
 import java.time.LocalDateTime;
 import java.time.OffsetDateTime;
 import java.time.ZoneId;
 import java.time.ZoneOffset;
 import java.time.ZonedDateTime;
-import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import leasehold.internal.attempt.TimeParameter;
 import leasehold.internal.basis.FastDigest;
@@ -18,74 +19,70 @@ import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.job.store.JobStore;
+import leasehold.internal.text.Reason;
 import leasehold.internal.text.Say;
 
 /**
  * Finds a watched query that compares an instant with a column that has no zone. The driver then chooses a zone, and
  * the job's code, which binds through an ORM or not at all, may choose another. Once the job has named the column's
- * zone, it finds a bound that is converted on its way from the code to the database.
+ * zone, it finds a bound that is converted on its way from the code to the database. Thread-safe.
  */
 public final class TimeZoneCheck {
-    private TimeZoneCheck() {}
+    private final JobSpec spec;
+    private final JobStore watchedDatabase;
+    /** The code has passed these bounds in a form that Hibernate or the driver may convert. */
+    private final Set<TimeParameter> convertible = ConcurrentHashMap.newKeySet();
+    /** This is set if the code has passed the time that a bound has in UTC, although the calendar has another zone. */
+    private volatile boolean hasBoundInUtc;
+
+    TimeZoneCheck(JobStore store, JobSpec spec) {
+        this.spec = spec;
+        watchedDatabase = store.inDatabase(spec.basis().database());
+    }
 
     public static boolean isInstant(Object parameter) {
         return parameter instanceof OffsetDateTime || parameter instanceof Instant;
     }
 
-    /** Whether the time is what a bound of the period is in UTC, and not in its calendar's zone. */
-    public static boolean isInUtc(LocalDateTime time, JobSpec declared) {
-        return declared.hasCalendar() && boundsOf(declared).anyMatch(bound -> bound.getOffset().getTotalSeconds() != 0
-                && time.toEpochSecond(ZoneOffset.UTC) == bound.toEpochSecond());
+    /** Notes a time without a zone that the job's code has passed to a statement. */
+    void noteTime(TimeParameter time) {
+        if (spec.hasCalendar() && isBoundInUtc(time.spelled())) {
+            hasBoundInUtc = true;
+        }
+        if (mayBeConverted(time)) {
+            Timestamp copy = (Timestamp) time.stamp().clone();
+            convertible.add(new TimeParameter(time.spelled(), copy, time.hasCalendar(), null));
+        }
     }
 
     /**
-     * Null if there is none, or if the host, the driver and the job's code all keep to the calendar's zone.
-     *
-     * @param hasBoundInUtc whether the code has passed a bound as {@link #isInUtc} describes
+     * Describes a watched query whose rows depend on the driver's zone. Returns null if there is none, or if the host,
+     * the driver and the job's code all keep to the calendar's zone.
      */
-    public static String findAmbiguous(JobStore history, JobSpec declared, boolean hasBoundInUtc) {
-        if (!declared.hasCalendar()) {
+    Reason findAmbiguousQuery() {
+        if (!spec.hasCalendar()) {
             return null;
         }
-        boolean mayAgree = !hasBoundInUtc && boundsOf(declared).allMatch(
-                bound -> bound.withZoneSameInstant(ZoneId.systemDefault()).getOffset().equals(bound.getOffset()));
-        TableProtectionCheck coverage = declared.coverage();
-        List<Query> timed = coverage.watches().get().stream()
-                .filter(query -> Stream.of(query.parameters()).anyMatch(TimeZoneCheck::isInstant)).toList();
-        List<Query> found = new ArrayList<>();
-        for (Query query : timed) {
-            history.in(coverage.database()).transact(null, open -> {
-                boolean agrees = mayAgree && keepsZone(declared.period().start(), open.connection());
-                found.addAll(!agrees && dependsOnZone(query, open.connection()) ? List.of(query) : List.of());
-            });
+        List<Query> ambiguous = spec.basis().watches().get().stream()
+                .filter(query -> Stream.of(query.parameters()).anyMatch(TimeZoneCheck::isInstant))
+                .filter(query -> watchedDatabase.query(connection -> isAmbiguous(query, connection)))
+                .toList();
+        if (ambiguous.isEmpty()) {
+            return null;
         }
-        return found.isEmpty() ? null : Say.ZONE_MISMATCH.of("a watched query compares the period's bounds with a "
-                + "column that has no zone, so it may cover other hours than the job pays. Name the zone of that "
-                + "column's values in the calendar's columnZone: " + found.get(0));
+        return Say.ZONE_MISMATCH.reason("a watched query compares the period's bounds with a column that has no "
+                + "zone, so it may cover other hours than the job pays. Name the zone of that column's values in the "
+                + "calendar's columnZone: " + ambiguous.get(0));
     }
 
-    /**
-     * Whether it is a Timestamp that reads, in the JVM's zone, as a bound does in the column's. One with a Calendar
-     * that is the bound's instant is right, because Hibernate binds an Instant or an OffsetDateTime so.
-     */
-    public static boolean mayBeMoved(TimeParameter time, JobSpec declared) {
-        return declared.hasColumnZone() && time.stamp() != null && isBound(time.stamp().toLocalDateTime(), declared)
-                && !(time.hasCalendar()
-                        && boundsOf(declared).anyMatch(bound -> bound.toInstant().equals(time.stamp().toInstant())))
-                && time.isInRange();
-    }
-
-    /** Null unless the database has received one of those times as something else than a bound. */
-    public static String findMoved(JobStore history, JobSpec declared, Collection<TimeParameter> times) {
-        for (TimeParameter time : times) {
-            LocalDateTime[] received = {time.spelled()};
-            if (!time.hasCalendar()) {
-                history.in(declared.coverage().database()).transact(null,
-                        open -> received[0] = receive(time, open.connection()));
-            }
-            if (!isBound(received[0], declared)) {
-                return Say.ZONE_MISMATCH.of("the job's code passed the bound " + time.stamp().toLocalDateTime()
-                        + ", but Hibernate or the driver converted it to " + received[0] + ", so the job covered other "
+    /** Describes a bound that the database has received as another time, or returns null. */
+    Reason findConvertedBound() {
+        for (TimeParameter time : convertible) {
+            LocalDateTime received =
+                    time.hasCalendar() ? time.spelled() : watchedDatabase.query(connection -> echo(time, connection));
+            if (!isBound(received)) {
+                return Say.ZONE_MISMATCH.reason("the job's code passed the bound " + time.stamp().toLocalDateTime()
+                        + ", but Hibernate or the driver converted it to " + received + ", so the job covered other "
                         + "hours than its period's. columnZone must be the zone that they convert to. Give JPA each "
                         + "bound as withZoneSameInstant(ZoneId.systemDefault()).toLocalDateTime(), and redo the "
                         + "period");
@@ -94,35 +91,66 @@ public final class TimeZoneCheck {
         return null;
     }
 
-    /** Only MySQL's drivers convert a Timestamp, to the zone of their serverTimezone or connectionTimeZone. */
-    private static LocalDateTime receive(TimeParameter time, Connection connection) throws SQLException {
-        return Dialect.of(connection) != Dialect.MYSQL ? time.spelled() : LocalDateTime.parse(
-                Dialect.value(connection, "SELECT DATE_FORMAT(?, '%Y-%m-%dT%H:%i:%s')", time.stamp()));
+    private boolean isAmbiguous(Query query, Connection connection) throws SQLException {
+        boolean isHostInZone = bounds().allMatch(
+                bound -> bound.withZoneSameInstant(ZoneId.systemDefault()).getOffset().equals(bound.getOffset()));
+        if (isHostInZone && !hasBoundInUtc && keepsZone(spec.period().start(), connection)) {
+            return false;
+        }
+        return dependsOnZone(query, connection);
     }
 
-    private static boolean isBound(LocalDateTime time, JobSpec declared) {
-        return boundsOf(declared).anyMatch(bound -> bound.toLocalDateTime().equals(time));
+    private boolean isBoundInUtc(LocalDateTime time) {
+        return bounds().filter(bound -> !bound.getOffset().equals(ZoneOffset.UTC))
+                .anyMatch(bound -> time.toEpochSecond(ZoneOffset.UTC) == bound.toEpochSecond());
     }
 
-    private static Stream<ZonedDateTime> boundsOf(JobSpec declared) {
-        return Stream.of(declared.period().start(), declared.period().end());
+    /** Tells whether the time is a Timestamp that reads, in the JVM's zone, as a bound does in the column's zone. */
+    private boolean mayBeConverted(TimeParameter time) {
+        if (!spec.schedule().hasColumnZone() || time.stamp() == null || !isBound(time.stamp().toLocalDateTime())) {
+            return false;
+        }
+        // Hibernate binds an Instant or an OffsetDateTime with a Calendar, which is right.
+        boolean isExactInstant =
+                time.hasCalendar() && bounds().anyMatch(bound -> bound.toInstant().equals(time.stamp().toInstant()));
+        return !isExactInstant && time.isInRange();
     }
 
-    /** Whether a column without a zone gets the bound as its own zone spells it. */
+    /** Returns the time as the server gets it. Only MySQL's drivers convert a Timestamp, to their configured zone. */
+    private static LocalDateTime echo(TimeParameter time, Connection connection) throws SQLException {
+        if (Dialect.of(connection) != Dialect.MYSQL) {
+            return time.spelled();
+        }
+        String query = "SELECT DATE_FORMAT(?, '%Y-%m-%dT%H:%i:%s')";
+        return LocalDateTime.parse(Dialect.value(connection, query, time.stamp()));
+    }
+
+    private boolean isBound(LocalDateTime time) {
+        return bounds().anyMatch(bound -> bound.toLocalDateTime().equals(time));
+    }
+
+    private Stream<ZonedDateTime> bounds() {
+        return Stream.of(spec.period().start(), spec.period().end());
+    }
+
+    /** Tells whether a column without a zone gets the bound as the bound's own zone spells it. */
     private static boolean keepsZone(ZonedDateTime bound, Connection connection) throws SQLException {
         String type = Dialect.of(connection) == Dialect.MYSQL ? "datetime" : "timestamp";
         String query = "SELECT 1 FROM (SELECT 1) one WHERE CAST(? AS %1$s) = CAST(? AS %1$s)".formatted(type);
         return Dialect.value(connection, query, bound.toOffsetDateTime(), bound.toLocalDateTime()) != null;
     }
 
-    /** No column of MySQL takes an instant. On PostgreSQL, the last reading rules out an edit between the first two. */
+    /**
+     * On MySQL every such query depends on the zone, because no column takes an instant. On PostgreSQL, the query is
+     * read in two zones, and a third reading rules out an edit between the first two.
+     */
     private static boolean dependsOnZone(Query query, Connection connection) throws SQLException {
         if (Dialect.of(connection) != Dialect.POSTGRESQL) {
             return Dialect.of(connection) == Dialect.MYSQL;
         }
         String zone = Dialect.value(connection, "SHOW TimeZone");
-        String own = FastDigest.readInAnyForm(query, connection);
-        return !own.equals(readIn("-12", query, connection)) && own.equals(readIn(zone, query, connection));
+        String digest = FastDigest.readInAnyForm(query, connection);
+        return !digest.equals(readIn("-12", query, connection)) && digest.equals(readIn(zone, query, connection));
     }
 
     private static String readIn(String zone, Query query, Connection connection) throws SQLException {

@@ -1,100 +1,104 @@
 package leasehold.internal.job.checks;
 
-import java.sql.Timestamp;
+import java.sql.Connection;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.stream.Stream;
 import leasehold.LeaseException;
 import leasehold.internal.attempt.TimeParameter;
 import leasehold.internal.job.output.TableUsage;
-import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.job.store.HeldPeriod;
 import leasehold.internal.link.Link;
-import leasehold.internal.text.Message;
+import leasehold.internal.text.Reason;
 import leasehold.internal.text.Say;
 
-/** Tells operators why the total of an attempt that goes on may be wrong. Thread-safe. */
+/**
+ * Tells operators why the amounts of an attempt that goes on may be wrong. In a sealed period, these warnings become
+ * the doubts that hold its release. Thread-safe.
+ */
 public final class Warnings {
     private final HeldPeriod held;
     private final Reporter reporter;
-    /** By their codes. */
-    private final Map<String, String> reported = new LinkedHashMap<>();
+    private final Map<String, Reason> reportedByCode = new LinkedHashMap<>();
     private final Set<String> updatedApart = ConcurrentHashMap.newKeySet();
-    public final ReplicaReadCheck detours = new ReplicaReadCheck();
-    /** Whether the code has passed the time that a bound of the period has in UTC, without a zone. */
-    private volatile boolean hasBoundInUtc;
-    /** The bounds that the code has passed as {@link TimeZoneCheck#mayBeMoved} describes. */
-    private final Set<TimeParameter> convertible = ConcurrentHashMap.newKeySet();
-    private volatile boolean isUnchecked;
+    private final ReplicaReadCheck replicaReads = new ReplicaReadCheck();
+    private final TimeZoneCheck timeZones;
+    private volatile boolean hasCheckFailed;
 
     public Warnings(HeldPeriod held, Reporter reporter) {
         this.held = held;
         this.reporter = reporter;
+        timeZones = new TimeZoneCheck(held.store(), held.spec());
     }
 
-    /** Reports the first reason with each code. The reason may be null. */
-    public void add(String reason) {
+    /** Reports the reason, unless it is null or one with the same code has been reported. */
+    public void add(Reason reason) {
         if (reason == null) {
             return;
         }
-        synchronized (reported) {
-            if (reported.putIfAbsent(Message.codeOf(reason), reason) == null) {
+        synchronized (reportedByCode) {
+            if (reportedByCode.putIfAbsent(reason.code(), reason) == null) {
                 report(reason);
             }
         }
     }
 
-    public List<String> toDoubts() {
-        synchronized (reported) {
-            return Stream.concat(reported.values().stream(),
-                    isUnchecked ? Stream.of(Say.PROTECTION_UNCHECKED.of()) : Stream.empty()).toList();
+    public List<Reason> toDoubts() {
+        synchronized (reportedByCode) {
+            List<Reason> doubts = new ArrayList<>(reportedByCode.values());
+            if (hasCheckFailed) {
+                doubts.add(Say.PROTECTION_UNCHECKED.reason());
+            }
+            return doubts;
         }
     }
 
-    /** Returns what it has found, if anything. */
-    public List<String> addChangedInput(Set<String> ownWrites) {
-        String change = InputCountCheck.findChangedInput(held.history(), held.declared(), ownWrites);
+    /** Reports and returns a change in the number of the earlier job's rows. Returns null if there is none. */
+    public Reason checkInput(Set<String> ownWrites) {
+        Reason change = InputCountCheck.find(held.store(), held.spec(), ownWrites);
         add(change);
-        return Stream.ofNullable(change).toList();
+        return change;
     }
 
-    /** The code of a chunk has updated the table in another transaction. */
+    /** Notes that the code of a chunk has updated the table in another transaction. */
     public void noteUpdateApart(String table) {
         updatedApart.add(table);
     }
 
-    /** The code has passed this time to a statement. */
-    public void noteTime(TimeParameter time) {
-        if (TimeZoneCheck.isInUtc(time.spelled(), held.declared())) {
-            hasBoundInUtc = true;
-        }
-        if (TimeZoneCheck.mayBeMoved(time, held.declared())) {
-            convertible.add(new TimeParameter(time.spelled(), (Timestamp) time.stamp().clone(), time.hasCalendar(),
-                    null));
-        }
+    /** Notes a query that the code is about to run outside the job's own transactions. */
+    public void noteReadOutside(Connection connection, String sql) {
+        replicaReads.note(connection, sql);
     }
 
-    /** What an earlier attempt or another process has left in the parts' rows. */
+    /** Notes a time without a zone that the code has passed to a statement. */
+    public void noteTime(TimeParameter time) {
+        timeZones.noteTime(time);
+    }
+
+    /** Reports the warning that an earlier attempt or another process has left in a part's row. */
     public void addRecorded() {
         add(held.record().sumNotes().repeat());
     }
 
-    /** Once all steps have ended, because a later one may write what an earlier one reads. A failure only warns. */
-    public void addTables(TableUsage ofBatch) {
-        JobSpec declared = held.declared();
-        TableUsage touched = held.record().sumNotes().touched().merge(ofBatch);
+    /**
+     * Runs the checks that must wait until all steps have ended, because a later step may write what an earlier one
+     * reads. A check that fails becomes a doubt, and does not fail the attempt.
+     */
+    public void checkAfterWork(TableUsage usage) {
+        addRecorded();
+        var protection = new TableProtectionCheck(held.store(), held.spec());
         try {
-            add(declared.coverage().findUpdatedApart(updatedApart, declared, touched));
-            addUnprotected(declared.coverage().findUnprotected(held.history(), declared, touched));
-            add(detours.describe(held.history(), declared.coverage()));
-            add(TimeZoneCheck.findMoved(held.history(), declared, convertible));
-            add(TimeZoneCheck.findAmbiguous(held.history(), declared, hasBoundInUtc));
+            add(protection.findUpdatedApart(updatedApart, usage));
+            addUnprotected(protection.findUnprotected(usage));
+            add(replicaReads.find(held.store(), held.spec().basis()));
+            add(timeZones.findConvertedBound());
+            add(timeZones.findAmbiguousQuery());
         } catch (LeaseException error) {
-            isUnchecked = true;
+            hasCheckFailed = true;
             Link.LOG.warn(Say.TABLES_UNCHECKED.of(held.run(), error.getMessage()));
         }
     }
@@ -104,17 +108,19 @@ public final class Warnings {
      * may rely on the release of their periods.
      */
     private void addUnprotected(Set<String> tables) {
-        Set<String> named = new TreeSet<>(tables);
-        named.removeIf(table -> !held.declared().coverage().watchedWords().contains(table));
-        tables.removeAll(named);
-        if (!named.isEmpty()) {
-            report(Say.WATCHED_IN_NAME_ONLY.of(String.join(", ", named)));
+        Set<String> watchedInName = new TreeSet<>(tables);
+        watchedInName.removeIf(table -> !held.spec().basis().watchedWords().contains(table));
+        tables.removeAll(watchedInName);
+        if (!watchedInName.isEmpty()) {
+            report(Say.WATCHED_IN_NAME_ONLY.reason(String.join(", ", watchedInName)));
         }
-        add(tables.isEmpty() ? null : Say.UNPROTECTED_READ.of(String.join(", ", tables)));
+        if (!tables.isEmpty()) {
+            add(Say.UNPROTECTED_READ.reason(String.join(", ", tables)));
+        }
     }
 
-    private void report(String reason) {
+    private void report(Reason reason) {
         Link.LOG.warn("{}: {}", held.run(), reason);
-        reporter.tryToReport(held.declared().period().name(), Reporter.Code.UNPROTECTED, reason);
+        reporter.tryToReport(held.spec().period().name(), Reporter.Code.UNPROTECTED, reason.toString());
     }
 }

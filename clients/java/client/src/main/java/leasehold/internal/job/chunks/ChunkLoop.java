@@ -11,17 +11,21 @@ import leasehold.internal.job.calendar.PeriodSpan;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.RowState;
+import leasehold.internal.job.store.TransactionScope;
 import leasehold.internal.job.store.Transactions;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Reason;
 import leasehold.internal.text.Say;
 
 /** The loop of one part: each call of the user's function commits together with the position that it returns. */
 public final class ChunkLoop<P> {
-    /** Code that commits more often elsewhere, and writes nothing in a chunk, is taken to have its output there. */
+    /**
+     * Code may commit this often in other transactions, as for an audit row. If it commits more often there, and writes
+     * nothing in its chunk, it is taken to have its output there.
+     */
     public static final int AUDIT_COMMITS = 1;
     private static final int POSITION_BYTES = 10000;
-    private static final ThreadLocal<Scope> SCOPE = new ThreadLocal<>();
 
     /** The attempt that a loop works for, in this process or another. */
     public interface Owner {
@@ -30,51 +34,37 @@ public final class ChunkLoop<P> {
         /** Throws if the loop must end. */
         void beforeChunk();
 
-        /** Whether a chunk that commits now leaves the watched queries to a later commit. */
-        boolean defers(boolean endsLoop);
+        /** Tells whether a chunk that commits now leaves the watched queries to a later commit. */
+        boolean defersComparison(boolean endsLoop);
 
-        /** Comes last in a chunk's transaction. */
+        /** This is the last call in a chunk's transaction. */
         default void beforeCommit(String part, boolean endsLoop) {}
 
         void committed(String part, JobRow row);
 
-        /** Whether a position that recurs is refused. Otherwise it is reported. */
+        /** Tells whether a position that recurs is refused. Otherwise it is only reported. */
         boolean isStrict();
 
-        /** Returns the error to throw. */
-        LeaseException refuteCycle(String reason);
+        /** Notes that the loop has returned to a position, and returns the error to throw. */
+        LeaseException refuseCycle(Reason reason);
     }
 
-    /** What happens on a thread while it is in one of a job's transactions. */
-    public static final class Scope {
-        public Connection connection;
-        /** Null outside a chunk. */
-        public PeriodSpan span;
-        boolean hasLentConnection;
-        public int otherCommits;
-        /** Whether the user's code has returned, and the next commit is the job's own. */
-        boolean isClosing;
-        public boolean mustCompare;
-    }
-
-    public interface Step {
-        void in(Transactions.Open open, Scope scope) throws Exception;
-    }
-
-    private final JobStore history;
+    private final JobStore store;
     private final Lease lease;
     private final Owner owner;
     private final String part;
     private final P start;
     private final Chunk<P> work;
-    private final VisitedPositions positions = new VisitedPositions();
+    private final VisitedPositions visited = new VisitedPositions();
     private JobRow row;
-    private OutputMonitor.Part.Probe probe;
+    private ChunkProbe probe;
+    /** This is set once any chunk of this loop has written in its own transaction. */
     private boolean hasWritten;
+    /** This is set if the present chunk has committed its output elsewhere, so that a rollback cannot undo it. */
     private boolean isTorn;
 
-    public ChunkLoop(JobStore history, Lease lease, Owner owner, String part, P start, Chunk<P> work) {
-        this.history = history;
+    public ChunkLoop(JobStore store, Lease lease, Owner owner, String part, P start, Chunk<P> work) {
+        this.store = store;
         this.lease = lease;
         this.owner = owner;
         this.part = part;
@@ -82,61 +72,15 @@ public final class ChunkLoop<P> {
         this.work = work;
     }
 
-    /** That of the chunk or discard function that this thread is in. */
-    public static Connection lendConnection() {
-        Scope scope = SCOPE.get();
-        if (scope == null) {
-            throw new IllegalStateException("a job has a connection only inside a chunk, a check or its start-over "
-                    + "function");
-        }
-        scope.hasLentConnection = true;
-        return scope.connection;
-    }
-
-    /** That of the chunk that this thread is in. */
-    public static PeriodSpan currentSpan() {
-        Scope scope = SCOPE.get();
-        if (scope == null || scope.span == null) {
-            throw new IllegalStateException("a part knows the bounds of its period only inside a chunk");
-        }
-        return scope.span;
-    }
-
-    public static boolean hasLentConnection() {
-        return SCOPE.get().hasLentConnection;
-    }
-
-    /** Null outside a job's transactions. */
-    public static Scope scope() {
-        return SCOPE.get();
-    }
-
-    public static void transact(JobStore history, Lease lease, Step step) {
-        if (SCOPE.get() != null) {
-            throw new IllegalStateException("a chunk is one transaction, so it cannot contain further chunks");
-        }
-        var scope = new Scope();
-        lease.check();
-        SCOPE.set(scope);
-        try {
-            history.transact(lease, open -> {
-                scope.connection = open.connection();
-                step.in(open, scope);
-                scope.isClosing = true;
-            });
-        } finally {
-            SCOPE.remove();
-        }
-    }
-
-    /** Commits the chunks that follow {@code first}. The last one has {@code lastState} if it compares. */
-    public void run(JobRow first, OutputMonitor.Part counts, RowState.Part lastState) {
-        for (row = first; !row.hasEnded(); owner.committed(part, row)) {
+    /** Commits the chunks that follow {@code first}. The part ends in {@code lastState} if its last chunk compares. */
+    public void run(JobRow first, PartMonitor monitor, RowState.Part lastState) {
+        row = first;
+        while (!row.hasEnded()) {
             owner.beforeChunk();
-            JobRow[] next = {null};
             isTorn = false;
             try {
-                transact(history, lease, (open, scope) -> next[0] = chunk(open, scope, counts, lastState));
+                row = TransactionScope.run(store, lease,
+                        (transaction, scope) -> runChunk(transaction, scope, monitor, lastState));
             } catch (RuntimeException | Error error) {
                 if (isTorn) {
                     Link.LOG.warn(Say.CHUNK_TORN.of(lease));
@@ -145,68 +89,93 @@ public final class ChunkLoop<P> {
                 throw error;
             }
             probe.committed();
-            row = next[0];
+            owner.committed(part, row);
         }
     }
 
     /** Makes the next attempt start over. */
-    public void recordTear(Throwable failure) {
+    void recordTear(Throwable failure) {
         try {
-            history.transact(null,
-                    open -> history.add(open.connection(), mark(), JobRow.of(row.fence(), 1, RowState.Part.TORN)));
+            store.transactUnleased(connection -> store.add(connection, markerKey(), markerRow()));
         } catch (RuntimeException error) {
             failure.addSuppressed(error);
         }
     }
 
-    /** The key of a row that remains only if the user's code commits by itself, and then fails. */
-    private String mark() {
+    /**
+     * Each chunk inserts a marker row and deletes it again. The row remains if the application's code commits the
+     * transaction itself and then fails, and is missing at the end if that code has rolled the transaction back.
+     */
+    private String markerKey() {
         return part + " @" + row.fence() + "." + row.commits();
     }
 
-    private JobRow chunk(Transactions.Open open, Scope scope, OutputMonitor.Part counts, RowState.Part lastState) throws Exception {
-        history.table().insert(open.connection(), history.run(), mark(), JobRow.of(row.fence(), 1, RowState.Part.TORN));
+    private JobRow markerRow() {
+        return JobRow.of(row.fence(), 1, RowState.Part.TORN);
+    }
+
+    /** Does all the work of one transaction, and returns the part's new row. */
+    private JobRow runChunk(Transactions.Open transaction, TransactionScope scope, PartMonitor monitor,
+            RowState.Part lastState) throws Exception {
+        Connection connection = transaction.connection();
+        store.table().insert(connection, store.run(), markerKey(), markerRow());
         scope.span = owner.span();
-        probe = counts.open(open.connection());
+        probe = monitor.openProbe(connection);
+
         String before = row.position() != null ? row.position() : textOf(start);
-        P result;
-        try {
-            result = work.call(positionOf(before));
-            open.flush();
-        } finally {
-            hasWritten |= open.hasWrites();
-            isTorn = !hasWritten && scope.otherCommits > AUDIT_COMMITS;
-        }
-        String after = result == null ? before : textOf(result);
-        if (result != null) {
+        P result = callWork(transaction, scope, before);
+        boolean isLast = result == null;
+        String after = isLast ? before : textOf(result);
+        if (!isLast) {
             checkPosition(before, after);
         }
-        boolean wasLoose = row.is(RowState.Part.WROTE_APART);
-        boolean isLoose = !hasWritten && (scope.otherCommits > 0 || !open.seesOthers() || wasLoose);
-        if (isLoose && !wasLoose && result != null) {
+
+        boolean writesApart = !isLast && writesApart(transaction, scope);
+        if (writesApart && !row.is(RowState.Part.WROTE_APART)) {
             Link.LOG.warn(Say.CHUNK_WROTE_APART.of(lease));
         }
-        probe.noteWrites(open.hasWrites());
-        probe.noteTables(result == null);
-        if (isTorn || isLoose && result != null) {
+        probe.noteWrites(transaction.hasWrites());
+        probe.noteTables(isLast);
+        if (isTorn || writesApart) {
             probe.noteWritesApart();
         }
-        if (!history.table().delete(open.connection(), history.run(), mark())) {
+        if (!store.table().delete(connection, store.run(), markerKey())) {
             throw new NotCommittedException(Say.CHUNK_AFTER_ROLLBACK.of(lease), null);
         }
-        boolean isDeferred = owner.defers(result == null);
-        scope.mustCompare = !isDeferred;
-        if (isDeferred) {
+
+        scope.mustCompare = !owner.defersComparison(isLast);
+        if (!scope.mustCompare) {
             probe.noteUncompared();
         }
-        RowState state = isLoose ? RowState.Part.WROTE_APART : RowState.Part.WORKING;
-        if (result == null) {
-            state = isDeferred ? RowState.Part.ENDED : lastState;
+        RowState state;
+        if (isLast) {
+            state = scope.mustCompare ? lastState : RowState.Part.ENDED;
+        } else {
+            state = writesApart ? RowState.Part.WROTE_APART : RowState.Part.WORKING;
         }
-        JobRow next = row.next(state, after).noting(probe.measure(result == null));
-        history.replace(open.connection(), part, row, next);
-        owner.beforeCommit(part, result == null);
+        JobRow next = row.next(state, after).withNote(probe.measure(isLast));
+        store.replace(connection, part, row, next);
+        owner.beforeCommit(part, isLast);
         return next;
+    }
+
+    private P callWork(Transactions.Open transaction, TransactionScope scope, String position) throws Exception {
+        try {
+            P result = work.call(positionOf(position));
+            transaction.flush();
+            return result;
+        } finally {
+            hasWritten |= transaction.hasWrites();
+            isTorn = !hasWritten && scope.otherCommits > AUDIT_COMMITS;
+        }
+    }
+
+    /** Tells whether the loop's output may commit in other transactions than its position does. */
+    private boolean writesApart(Transactions.Open transaction, TransactionScope scope) {
+        if (hasWritten) {
+            return false;
+        }
+        return scope.otherCommits > 0 || !transaction.seesOthers() || row.is(RowState.Part.WROTE_APART);
     }
 
     private void checkPosition(String before, String after) {
@@ -214,12 +183,12 @@ public final class ChunkLoop<P> {
             throw new IllegalStateException("a chunk returned the position " + after + " that it began at; return null "
                     + "to end");
         }
-        positions.add(before);
-        if (positions.contains(after)) {
+        visited.add(before);
+        if (visited.contains(after)) {
             if (owner.isStrict()) {
-                throw owner.refuteCycle(Say.POSITION_CYCLE.of(part, Wire.reason(after, 100)));
+                throw owner.refuseCycle(Say.POSITION_CYCLE.reason(part, Wire.reason(after, 100)));
             }
-            probe.noteRepeat(Say.POSITION_REPEATS.of(part, Wire.reason(after, 100)));
+            probe.noteRepeat(Say.POSITION_REPEATS.reason(part, Wire.reason(after, 100)));
         }
     }
 

@@ -9,48 +9,53 @@ import leasehold.LeaseException;
 import leasehold.NotCommittedException;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.job.calendar.PeriodSpan;
+import leasehold.internal.job.output.Output;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.RowState;
+import leasehold.internal.text.Reason;
 
-/** A part in another process than the holder's. It reads no watched query, and has the rest from the period's plan. */
+/**
+ * Runs a part in another process than the lease's holder. It compares no watched query, and takes what it must know
+ * about the job from the period's plan.
+ */
 public final class RemotePart implements ChunkLoop.Owner {
-    private final JobStore history;
+    private final JobStore store;
     private final Lease lease;
-    private final Shutdown stopping;
+    private final Shutdown shutdown;
     private final Map<String, JobRow> rows;
     private final Plan plan;
     private final String period;
-    private boolean isSpoiled;
+    private boolean mustStartOver;
 
-    public RemotePart(JobStore history, Lease lease, Shutdown stopping, String period) {
-        this.history = history;
+    public RemotePart(JobStore store, Lease lease, Shutdown shutdown, String period) {
+        this.store = store;
         this.lease = lease;
-        this.stopping = stopping;
+        this.shutdown = shutdown;
         this.period = period;
-        rows = history.read();
+        rows = store.read();
         plan = Plan.of(rows.get(JobStore.PERIOD));
     }
 
     public <P> void run(Attempt attempt, String part, P start, JobPeriod.Chunk<P> work) {
-        attempt.pacing = new CommitListener(false, used -> { }, table -> { }, (connection, updated) -> { },
-                (connection, sql) -> { }, time -> { });
+        attempt.pacing = new CommitListener(false);
         JobRow first = rows.get(part);
         if (first == null || first.fence() != lease.fence()) {
-            throw history.lost(lease.fence());
+            throw store.takenOverError(lease.fence());
         }
-        var counts = new OutputMonitor(history, plan.output(period),
-                loss -> spoil(new BasisChangedException(lease + " cannot commit: " + loss, null)));
-        if (counts.output.isDeclared()) {
-            history.transact(null, open -> counts.latest = counts.output.count(open.connection()));
+        Output output = plan.output(period);
+        var monitor = new OutputMonitor(store, output,
+                loss -> startOverAfter(new BasisChangedException(lease + " cannot commit: " + loss, null)));
+        if (output.isDeclared()) {
+            monitor.latestCounts = store.query(output::count);
         }
-        var chunks = new ChunkLoop<>(history, lease, this, part, start, work);
+        var loop = new ChunkLoop<>(store, lease, this, part, start, work);
         try {
-            chunks.run(first, counts.new Part(part, first), RowState.Part.ENDED);
+            loop.run(first, monitor.follow(part, first), RowState.Part.ENDED);
         } catch (RuntimeException error) {
-            if (isSpoiled) { // only the holder writes the period's row
-                chunks.recordTear(error);
+            if (mustStartOver) { // Only the holder may mark the period's own row.
+                loop.recordTear(error);
             }
             throw error;
         }
@@ -63,13 +68,13 @@ public final class RemotePart implements ChunkLoop.Owner {
 
     @Override
     public void beforeChunk() {
-        if (stopping.isRequested()) {
+        if (shutdown.isRequested()) {
             throw new NotCommittedException(lease + " stops, because the application is shutting down", null);
         }
     }
 
     @Override
-    public boolean defers(boolean endsLoop) {
+    public boolean defersComparison(boolean endsLoop) {
         return true;
     }
 
@@ -82,12 +87,12 @@ public final class RemotePart implements ChunkLoop.Owner {
     }
 
     @Override
-    public LeaseException refuteCycle(String reason) {
-        return spoil(new CheckFailedException(lease + " cannot commit: " + reason));
+    public LeaseException refuseCycle(Reason reason) {
+        return startOverAfter(reason.prepend(lease + " cannot commit: ").toException(CheckFailedException::new));
     }
 
-    private LeaseException spoil(LeaseException error) {
-        isSpoiled = true;
+    private LeaseException startOverAfter(LeaseException error) {
+        mustStartOver = true;
         return error;
     }
 }

@@ -20,7 +20,10 @@ public final class Shutdown {
         return isRequested;
     }
 
-    /** The JVM has the hook only during calls, so that it keeps no idle client alive. */
+    /**
+     * Notes that this thread begins a job's call. The JVM has the hook only during calls, so that the hook keeps no
+     * idle client alive.
+     */
     public synchronized void enter() {
         callers.add(Thread.currentThread());
         if (hook == null) {
@@ -38,7 +41,7 @@ public final class Shutdown {
         }
     }
 
-    /** Waits for the calls to return. Once a wait has been in vain, no other goes on. */
+    /** Asks the jobs to stop, and waits for their calls to return. Once one wait has timed out, all others end. */
     public synchronized void request(Duration wait) {
         isRequested = true;
         if (wait.isZero() || callers.contains(Thread.currentThread())) {

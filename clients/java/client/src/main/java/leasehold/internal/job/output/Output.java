@@ -4,24 +4,22 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
-import java.sql.SQLWarning;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Pattern;
-import leasehold.LeaseException;
+import java.util.stream.Stream;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.jdbc.UntypedText;
 import leasehold.internal.job.calendar.PeriodSpan;
-import leasehold.internal.job.store.JobStore;
+import leasehold.internal.text.Reason;
 import leasehold.internal.text.Say;
 
 /**
  * The statements on the tables that a job declares as its output, for the rows of one period.
  *
- * @param entries as {@link OutputEntry} reads them
- * @param kept each is a table of those, WHERE, and a condition for the rows that must never be discarded
+ * @param entries the declared entries, as {@link OutputEntry} reads them
+ * @param kept the rows that must never be discarded, each as a table of the output, WHERE and a condition
  */
 public record Output(List<String> entries, List<String> kept, PeriodSpan period) {
     private static final Map<Dialect, String> CHANGES = Map.of(
@@ -30,99 +28,99 @@ public record Output(List<String> entries, List<String> kept, PeriodSpan period)
             Dialect.MYSQL,
             "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')");
     private static final String MYSQL_TYPE_PROBE = "SELECT COALESCE((SELECT %3$s FROM %1$s WHERE false), 0) = ?";
-    private static final Pattern DASHED = Pattern.compile("\\d{4}(-\\d\\d){1,2}");
-    private static final String NOT_A_NUMBER = "22P02"; // PostgreSQL's error where MySQL warns
 
     public boolean isDeclared() {
         return !entries.isEmpty();
     }
 
-    /** Without a schema, in lower case. */
+    /** Returns each entry's table, without a schema and in lower case. */
     public List<String> tables() {
-        return OutputEntry.parse(entries, "").stream().map(entry -> TableUsage.bare(entry.table())).toList();
+        return OutputEntry.parse(entries, "").stream().map(OutputEntry::bareTable).toList();
     }
 
-    /** By entry, in the declared order. */
+    /** Counts the period's rows for each entry, in the declared order. */
     public Map<String, Long> count(Connection connection) throws SQLException {
         Map<String, Long> counts = new LinkedHashMap<>();
-        for (int at = 0; at < entries.size(); at++) {
-            counts.put(entries.get(at), execute(connection, "SELECT count(*) FROM %s WHERE %s", at));
+        for (int index = 0; index < entries.size(); index++) {
+            counts.put(entries.get(index), execute(connection, "SELECT count(*) FROM %s WHERE %s", index));
         }
         return counts;
     }
 
-    /** MySQL only warns if it takes 2026-06 for the number 2026, and a count of an empty table does not even warn. */
+    /**
+     * Throws if MySQL would take a name such as 2026-06 for the number 2026. MySQL only warns of that, and a count of
+     * an empty table does not even warn.
+     */
     public void checkTypes(Connection connection) throws SQLException {
-        for (int at = 0; at < entries.size() && Dialect.of(connection) == Dialect.MYSQL; at++) {
-            if (parse(at, Dialect.MYSQL).column() != null) {
-                execute(connection, MYSQL_TYPE_PROBE, at);
+        if (Dialect.of(connection) != Dialect.MYSQL) {
+            return;
+        }
+        for (int index = 0; index < entries.size(); index++) {
+            if (hasPeriodColumn(index)) {
+                probePeriodColumn(connection, index);
             }
         }
     }
 
-    /** Describes a column that cannot hold a name such as 2026-11, or null. Any other fault is left to the attempt. */
-    public String findWrongFormat(JobStore history) {
-        for (int at = 0; at < entries.size() && DASHED.matcher(period.name()).matches(); at++) {
-            if (parse(at, Dialect.OTHER).column() != null && refusesName(history, at)) {
-                String entry = '"' + entries.get(at) + '"';
-                return Say.PERIOD_FORMAT.of(entry, period.name(), period.name().replace("-", ""));
-            }
-        }
-        return null;
+    public boolean hasPeriodColumn(int index) {
+        return parse(index, Dialect.OTHER).column() != null;
     }
 
-    private boolean refusesName(JobStore history, int at) {
-        try {
-            history.transact(null, open -> {
-                boolean isMysql = Dialect.of(open.connection()) == Dialect.MYSQL;
-                execute(open.connection(), isMysql ? MYSQL_TYPE_PROBE : "SELECT 1 FROM %s WHERE %s\nLIMIT 0", at);
-            });
-            return false;
-        } catch (LeaseException error) {
-            return error.getCause() instanceof SQLException refusal
-                    && (NOT_A_NUMBER.equals(refusal.getSQLState()) || refusal.getCause() instanceof SQLWarning);
-        }
+    /** Throws if the entry's column cannot be compared with the period's name. It reads no row. */
+    public void probePeriodColumn(Connection connection, int index) throws SQLException {
+        boolean isMysql = Dialect.of(connection) == Dialect.MYSQL;
+        execute(connection, isMysql ? MYSQL_TYPE_PROBE : "SELECT 1 FROM %s WHERE %s\nLIMIT 0", index);
     }
 
-    /** Describes rows that must not be discarded, or null. If it locks, no other becomes one until the commit. */
-    public String findKept(Connection connection, boolean locks) throws SQLException {
+    /** Describes the rows that must not be discarded. Returns null if there are none. */
+    public Reason findKept(Connection connection) throws SQLException {
+        return findKept(connection, "");
+    }
+
+    /** Does what {@link #findKept} does, and locks the period's rows, so that none becomes kept before the commit. */
+    public Reason lockAndFindKept(Connection connection) throws SQLException {
+        return findKept(connection, Dialect.of(connection) == Dialect.OTHER ? "" : " FOR UPDATE");
+    }
+
+    private Reason findKept(Connection connection, String locking) throws SQLException {
+        String query = "SELECT count(kept) FROM (SELECT %3$s AS kept FROM %1$s WHERE %2$s" + locking + ") marked";
         for (String text : kept) {
-            Dialect dialect = Dialect.of(connection);
-            String query = "SELECT count(kept) FROM (SELECT %3$s AS kept FROM %1$s WHERE %2$s"
-                    + (locks && dialect != Dialect.OTHER ? " FOR UPDATE" : "") + ") marked";
-            long count = execute(connection, query, OutputEntry.ofKept(entries, text, quoteOf(dialect)), text);
+            OutputEntry rows = OutputEntry.ofKept(entries, text, quoteOf(Dialect.of(connection)));
+            long count = execute(connection, query, rows, text);
             if (count > 0) {
-                return Say.MUST_KEEP.of(count, text);
+                return Say.MUST_KEEP.reason(count, text);
             }
         }
         return null;
     }
 
-    /** The last entry first, because it may refer to the earlier ones. */
+    /** Deletes the period's rows. The last entry goes first, because it may refer to the earlier ones. */
     public void delete(Connection connection) throws SQLException {
-        for (int at = entries.size() - 1; at >= 0; at--) {
-            execute(connection, "DELETE FROM %s WHERE %s", at);
+        for (int index = entries.size() - 1; index >= 0; index--) {
+            execute(connection, "DELETE FROM %s WHERE %s", index);
         }
     }
 
-    /** The period's rows in one of its tables. */
+    /** Returns the period's rows in one of the output's tables. */
     public OutputEntry rowsOf(String table, Dialect dialect) {
         return OutputEntry.rowsOf(OutputEntry.parse(entries, quoteOf(dialect)), table);
     }
 
-    /** A number that grows when the session changes a row of any table. Null if the server has none. */
+    /** Returns a number that grows when the session changes a row of any table, or null if the server has none. */
     public static Long countChanges(Connection connection) throws SQLException {
         String query = CHANGES.get(Dialect.of(connection));
-        return query == null ? null
-                : Dialect.query(connection, query).stream().mapToLong(row -> Long.parseLong(row.get(1))).sum();
+        if (query == null) {
+            return null;
+        }
+        return Dialect.query(connection, query).stream().mapToLong(row -> Long.parseLong(row.get(1))).sum();
     }
 
-    private OutputEntry parse(int at, Dialect dialect) {
-        return OutputEntry.parse(entries, quoteOf(dialect)).get(at);
+    private OutputEntry parse(int index, Dialect dialect) {
+        return OutputEntry.parse(entries, quoteOf(dialect)).get(index);
     }
 
-    private long execute(Connection connection, String template, int at) throws SQLException {
-        return execute(connection, template, parse(at, Dialect.of(connection)), entries.get(at));
+    private long execute(Connection connection, String template, int index) throws SQLException {
+        return execute(connection, template, parse(index, Dialect.of(connection)), entries.get(index));
     }
 
     /** The template takes the entry's table, condition and column. */
@@ -135,7 +133,7 @@ public record Output(List<String> entries, List<String> kept, PeriodSpan period)
                 ResultSet result = statement.execute() ? statement.getResultSet() : null;
                 long count = result != null && result.next() ? result.getLong(1) : 0;
                 SQLException warning = dialect == Dialect.MYSQL ? statement.getWarnings() : null;
-                if (warning != null) { // it has compared something else
+                if (warning != null) { // MySQL has converted a value, and so has compared something else.
                     throw warning;
                 }
                 return count;
@@ -146,9 +144,13 @@ public record Output(List<String> entries, List<String> kept, PeriodSpan period)
         });
     }
 
+    /** PostgreSQL gets a text without a type, so that the column may also be a date or a number. */
     public Object[] parametersOf(OutputEntry entry, Dialect dialect) {
-        return entry.parameters(period).stream().map(value -> dialect == Dialect.POSTGRESQL
-                && value instanceof String text ? new UntypedText(text) : value).toArray();
+        Stream<Object> values = entry.parameters(period).stream();
+        if (dialect == Dialect.POSTGRESQL) {
+            values = values.map(value -> value instanceof String text ? new UntypedText(text) : value);
+        }
+        return values.toArray();
     }
 
     public static String quoteOf(Dialect dialect) {

@@ -4,10 +4,10 @@ import java.time.Duration;
 import java.time.LocalDate;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.StringJoiner;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import leasehold.internal.jdbc.ColumnTime;
 import leasehold.internal.job.calendar.Calendar;
 import leasehold.internal.job.calendar.PeriodSpan;
@@ -16,21 +16,21 @@ import leasehold.internal.text.Say;
 /**
  * The rows that an entry of a job's declared output stands for, as tests/clients/rules/outputs.txt decides.
  *
- * @param column the one that holds the period's name, or null
+ * @param column the column that holds the period's name, or null
  * @param values the name of each parameter of the condition
  */
 public record OutputEntry(String table, String column, String condition, List<String> values) {
     private static final Pattern NAME = Pattern.compile("[\\p{L}_][\\p{L}\\p{N}_$]*|\"[^\"`]+\"|`[^\"`]+`");
     private static final String PATH = "(?:(?:%1$s)\\.){0,2}(?:%1$s)".formatted(NAME);
-    private static final Pattern ENTRY =
-            Pattern.compile("(?is)(%1$s)(?:\\s+WHERE\\s+(\\S.*)|\\s+REFERENCES\\s+(%1$s))?".formatted(PATH));
+    private static final Pattern ENTRY = Pattern.compile(
+            "(?is)(?<path>%1$s)(?:\\s+WHERE\\s+(?<where>\\S.*)|\\s+REFERENCES\\s+(?<parent>%1$s))?".formatted(PATH));
     private static final Pattern QUALIFIER = Pattern.compile("(" + NAME + ")\\.");
     private static final List<String> VALUES =
             List.of("period", "year", "month", "day", "first_day", "last_day", "start", "end");
     private static final Pattern QUOTED_OR_VALUE =
             Pattern.compile("'[^']*'|\"[^\"]*\"|`[^`]*`|(?<![:\\w\\]]):(" + String.join("|", VALUES) + ")\\b");
 
-    /** Each may refer to those before it. The quote is that of the server's names. */
+    /** Parses the entries, each of which may refer to those before it. The quote is the server's for names. */
     public static List<OutputEntry> parse(List<String> entries, String quote) {
         List<OutputEntry> parsed = new ArrayList<>();
         entries.forEach(entry -> parsed.add(parse(entry, parsed, quote)));
@@ -42,87 +42,103 @@ public record OutputEntry(String table, String column, String condition, List<St
         if (!parts.matches()) {
             throw invalid(entry);
         }
-        List<String> names = namesIn(parts.group(1), quote);
+        List<String> names = namesIn(parts.group("path"), quote);
+        String path = String.join(".", names);
         List<String> values = new ArrayList<>();
-        String condition = parts.group(2) == null ? null : "(" + mark(parts.group(2), values) + "\n)";
-        if (!values.isEmpty()) {
-            return new OutputEntry(String.join(".", names), null, condition, values);
+        String where = parts.group("where");
+        String condition = where == null ? null : "(" + replaceValues(where, values) + "\n)";
+        if (!values.isEmpty()) { // The entry is like: payout WHERE year = :year
+            return new OutputEntry(path, null, condition, values);
         }
         if (names.size() == 1) {
             throw invalid(entry);
         }
-        String column = String.join(".", names);
-        if (parts.group(3) == null) {
-            return new OutputEntry(tableOf(names), column, column + " = ?" + (condition == null ? "" : " AND " + condition),
-                    List.of("period"));
+        if (parts.group("parent") == null) { // The entry is like: payout.period
+            String further = condition == null ? "" : " AND " + condition;
+            return new OutputEntry(tableOf(names), path, path + " = ?" + further, List.of("period"));
         }
-        List<String> key = namesIn(parts.group(3), quote);
+        // The entry is like: line.payout_id REFERENCES payout.id
+        List<String> key = namesIn(parts.group("parent"), quote);
         OutputEntry parents = rowsIn(earlier, tableOf(key));
         if (parents.values.isEmpty()) {
             throw new IllegalArgumentException(Say.OUTPUT_WITHOUT_PARENT.of('"' + entry + '"'));
         }
-        return new OutputEntry(tableOf(names), null, column + " IN (SELECT " + String.join(".", key) + " FROM "
-                + parents.table + " WHERE " + parents.condition + ")", parents.values);
+        String keys = "SELECT " + String.join(".", key) + " FROM " + parents.table + " WHERE " + parents.condition;
+        return new OutputEntry(tableOf(names), null, path + " IN (" + keys + ")", parents.values);
     }
 
-    /** The period's rows in the table of {@code kept}. Its column is an expression, which is null for a free row. */
-    public static OutputEntry ofKept(List<String> entries, String kept, String quote) {
+    /**
+     * Returns the period's rows in the table that an entry of {@code keep} names. The result's column is an expression,
+     * which is null for a row that may be discarded.
+     */
+    static OutputEntry ofKept(List<String> entries, String kept, String quote) {
         Matcher parts = ENTRY.matcher(kept);
-        OutputEntry rows = !parts.matches() || parts.group(3) != null ? null
-                : rowsIn(parse(entries, quote), String.join(".", namesIn(parts.group(1), quote)));
-        if (rows == null || rows.values.isEmpty()) {
-            throw new IllegalArgumentException(Say.KEEP_INVALID.of('"' + kept + '"'));
+        if (parts.matches() && parts.group("parent") == null) {
+            String table = String.join(".", namesIn(parts.group("path"), quote));
+            OutputEntry rows = rowsIn(parse(entries, quote), table);
+            if (!rows.values.isEmpty()) {
+                String where = parts.group("where");
+                String isKept = where == null ? "1" : "CASE WHEN (" + where + "\n) THEN 1 END";
+                return new OutputEntry(rows.table, isKept, rows.condition, rows.values);
+            }
         }
-        String isKept = parts.group(2) == null ? "1" : "CASE WHEN (" + parts.group(2) + "\n) THEN 1 END";
-        return new OutputEntry(rows.table, isKept, rows.condition, rows.values);
+        throw new IllegalArgumentException(Say.KEEP_INVALID.of('"' + kept + '"'));
     }
 
-    /** The rows of all entries of a table, which has no schema and is in lower case. */
-    public static OutputEntry rowsOf(List<OutputEntry> entries, String table) {
-        return rowsIn(entries, entries.stream().map(OutputEntry::table).filter(one -> TableUsage.bare(one).equals(table))
-                .findFirst().orElseThrow());
+    /** Returns the rows of all entries of a table, whose name is given without a schema and in lower case. */
+    static OutputEntry rowsOf(List<OutputEntry> entries, String bareTable) {
+        OutputEntry first = entries.stream().filter(entry -> entry.bareTable().equals(bareTable)).findFirst()
+                .orElseThrow();
+        return rowsIn(entries, first.table);
     }
 
-    /** The table by which the columns are qualified, or else the first one. */
+    String bareTable() {
+        return TableUsage.bareName(table);
+    }
+
+    /** Returns the table of the output by which the columns are qualified, or else its first table. */
     public static String tableIn(List<String> entries, String columns) {
-        List<String> named = QUALIFIER.matcher(columns).results().map(found -> TableUsage.bare(found.group(1))).toList();
-        List<String> tables = parse(entries, "").stream().map(entry -> TableUsage.bare(entry.table)).toList();
-        return tables.stream().filter(named::contains).findFirst().orElse(tables.get(0));
+        List<String> qualifiers =
+                QUALIFIER.matcher(columns).results().map(found -> TableUsage.bareName(found.group(1))).toList();
+        List<String> tables = parse(entries, "").stream().map(OutputEntry::bareTable).toList();
+        return tables.stream().filter(qualifiers::contains).findFirst().orElse(tables.get(0));
     }
 
-    /** Whether it is a column's name, and no other SQL. */
+    /** Tells whether the text is a column's name, and no other SQL. */
     public static boolean isColumn(String text) {
         return text.matches(PATH);
     }
 
-    /** A column gets each server's own quotes. */
+    /** Gives a column's name the server's own quotes. Any other SQL stays as it is. */
     public static String expressionOf(String text, String quote) {
         return isColumn(text) ? String.join(".", namesIn(text, quote)) : text;
     }
 
-    /** Throws unless each is valid for a job with such a calendar. */
+    /** Throws unless each entry of {@code output} and {@code keep} is valid for a job with such a calendar. */
     public static void check(List<String> entries, List<String> kept, boolean hasCalendar, boolean hasColumnZone) {
         List<OutputEntry> parsed = parse(entries, "\"");
-        for (int at = 0; at < entries.size(); at++) {
-            List<String> used = parsed.get(at).values;
-            String problem = !hasCalendar && !used.stream().allMatch("period"::equals)
-                    ? "without a calendar, a period has only :period"
-                    : !hasColumnZone && (used.contains("start") || used.contains("end"))
-                    ? ":start and :end need the zone of their column, as the calendar's columnZone" : null;
-            if (problem != null) {
-                throw new IllegalArgumentException("invalid output \"" + entries.get(at) + "\": " + problem);
+        for (int index = 0; index < entries.size(); index++) {
+            List<String> used = parsed.get(index).values;
+            String invalid = "invalid output \"" + entries.get(index) + "\": ";
+            if (!hasCalendar && !used.stream().allMatch("period"::equals)) {
+                throw new IllegalArgumentException(invalid + "without a calendar, a period has only :period");
+            }
+            if (!hasColumnZone && (used.contains("start") || used.contains("end"))) {
+                throw new IllegalArgumentException(
+                        invalid + ":start and :end need the zone of their column, as the calendar's columnZone");
             }
         }
-        kept.forEach(one -> ofKept(entries, one, "\""));
+        kept.forEach(entry -> ofKept(entries, entry, "\""));
     }
 
-    /** Days are those of the calendar's zone, which the name has. Times are in the column zone. */
+    /** Returns the condition's parameters. Days are in the calendar's zone, and times are in the column's zone. */
     public List<Object> parameters(PeriodSpan period) {
         return values.stream().map(name -> name.equals("period") ? period.name() : valueOf(name, period)).toList();
     }
 
     private static Object valueOf(String name, PeriodSpan period) {
-        LocalDate first = Calendar.read(period.name()).first();
+        LocalDate first = Calendar.daysOf(period.name()).first();
+        // The length is rounded, because a change of the clocks makes a day shorter or longer.
         long days = Duration.between(period.start(), period.end()).plusHours(12).toDays();
         return switch (name) {
             case "year" -> first.getYear();
@@ -134,15 +150,21 @@ public record OutputEntry(String table, String column, String condition, List<St
         };
     }
 
-    /** Those of all entries of that table. It has no values if there is none. */
+    /** Joins the conditions of all entries of that table. The result has no values if there is no such entry. */
     private static OutputEntry rowsIn(List<OutputEntry> entries, String table) {
-        List<OutputEntry> own = entries.stream().filter(one -> TableUsage.bare(one.table).equals(TableUsage.bare(table))).toList();
-        return new OutputEntry(table, null,
-                own.stream().map(one -> "(" + one.condition + ")").collect(Collectors.joining(" OR ")),
-                own.stream().flatMap(one -> one.values.stream()).toList());
+        var condition = new StringJoiner(" OR ");
+        List<String> values = new ArrayList<>();
+        for (OutputEntry entry : entries) {
+            if (entry.bareTable().equals(TableUsage.bareName(table))) {
+                condition.add("(" + entry.condition + ")");
+                values.addAll(entry.values);
+            }
+        }
+        return new OutputEntry(table, null, condition.toString(), values);
     }
 
-    private static String mark(String condition, List<String> values) {
+    /** Replaces each value outside quotes, such as :year, by a question mark, and adds its name to the list. */
+    private static String replaceValues(String condition, List<String> values) {
         return QUOTED_OR_VALUE.matcher(condition).replaceAll(found -> {
             if (found.group(1) == null) {
                 return Matcher.quoteReplacement(found.group());

@@ -39,11 +39,11 @@ public record TableUsage(Set<String> reads, Set<String> writes) {
             "(SELECT thread_id FROM performance_schema.threads WHERE processlist_id = CONNECTION_ID())");
     public static final TableUsage NONE = new TableUsage(Set.of(), Set.of());
 
-    private static final Set<String> SERVERS_OWN =
+    private static final Set<String> SYSTEM_SCHEMAS =
             Set.of("mysql", "performance_schema", "information_schema", "sys", "lease_guard", "lease_gate");
-    private static final Pattern FRAMEWORKS_OWN =
+    private static final Pattern FRAMEWORK_TABLES =
             Pattern.compile("(leasehold|django)_.*|batch_(job|step)_.*|.*_seq|hibernate_sequences?");
-    /** MySQL's other errors leave the transaction as it was. */
+    /** These errors of MySQL roll the transaction back. Its other errors leave the transaction as it was. */
     private static final Set<Integer> ROLLED_BACK = Set.of(1020, 1213);
     private static final Map<String, String> REMEDIES = Map.of(
             MYSQL, "keep performance_schema on, and grant its login SELECT on performance_schema.metadata_locks, "
@@ -51,54 +51,74 @@ public record TableUsage(Set<String> reads, Set<String> writes) {
             MARIADB, "start the server with performance_schema=ON and performance_schema_instrument=wait/lock/metadata/"
                     + "sql/mdl=ON, and grant its login SELECT on performance_schema.metadata_locks and "
                     + "performance_schema.threads");
-    private static final Set<String> TOLD = ConcurrentHashMap.newKeySet();
-    private static final Map<String, Boolean> IS_UNSEEN = new ConcurrentHashMap<>();
+    private static final Set<String> LOGGED_JOBS = ConcurrentHashMap.newKeySet();
+    private static final Map<String, Boolean> NEEDS_SET_UP = new ConcurrentHashMap<>();
 
-    /** Those of the open transaction. Null if the server cannot tell, which is logged once for each job. */
+    /** Returns the usage of the open transaction, or null if the server cannot tell. That is logged once for a job. */
     public static TableUsage find(Connection connection, String job) throws SQLException {
-        String query = switch (Dialect.of(connection)) {
+        String query = chooseQuery(connection);
+        List<List<String>> locks = query == null ? null : readLocks(connection, query);
+        if (locks == null) {
+            String remedy = query == null ? null : REMEDIES.get(query);
+            NEEDS_SET_UP.put(job, remedy != null);
+            logOnce(job, remedy);
+            return null;
+        }
+        NEEDS_SET_UP.put(job, false);
+        return ofLocks(locks);
+    }
+
+    /** Returns the query for the session's locks, or null if the server has none that this login may run. */
+    private static String chooseQuery(Connection connection) throws SQLException {
+        return switch (Dialect.of(connection)) {
             case POSTGRESQL -> Dialect.query(connection, MAY_READ_LOCKS).isEmpty() ? null : POSTGRESQL;
             case MYSQL -> Dialect.value(connection, "SELECT VERSION()").contains("MariaDB") ? MARIADB : MYSQL;
             case OTHER -> null;
         };
-        List<List<String>> locks = query == null ? null : readLocks(connection, query);
-        IS_UNSEEN.put(job, locks == null && query != null && REMEDIES.containsKey(query));
-        if (locks == null) {
-            tellOnce(job, query == null ? null : REMEDIES.get(query));
-            return null;
-        }
-        var touched = new TableUsage(new TreeSet<>(), new TreeSet<>());
+    }
+
+    /** Each lock has its table, whether it is for writing and, on MySQL, its schema. */
+    private static TableUsage ofLocks(List<List<String>> locks) {
+        var usage = new TableUsage(new TreeSet<>(), new TreeSet<>());
         for (List<String> lock : locks) {
-            String table = bare(lock.get(0));
-            if (!(lock.size() > 2 && SERVERS_OWN.contains(lock.get(2))) && isUsers(table)) {
-                (Set.of("t", "true", "1").contains(lock.get(1)) ? touched.writes : touched.reads).add(table);
+            String table = bareName(lock.get(0));
+            boolean isInSystemSchema = lock.size() > 2 && SYSTEM_SCHEMAS.contains(lock.get(2));
+            if (isInSystemSchema || !isApplicationTable(table)) {
+                continue;
+            }
+            if (Set.of("t", "true", "1").contains(lock.get(1))) {
+                usage.writes.add(table);
+            } else {
+                usage.reads.add(table);
             }
         }
-        return touched;
+        return usage;
     }
 
-    /** Whether the job's last look has failed, although its server could tell. */
-    public static boolean isUnseen(String job) {
-        return IS_UNSEEN.getOrDefault(job, false);
+    /** Tells whether the job's last {@link #find} has failed on a server that could be set up to answer. */
+    public static boolean needsSetUp(String job) {
+        return NEEDS_SET_UP.getOrDefault(job, false);
     }
 
-    /** For a server that cannot tell: the writes that the statements on the connection have shown. */
+    /** Returns the writes that the connection's statements have shown. It serves where the server cannot tell. */
     public static TableUsage ofStatements(Connection connection) {
-        return new TableUsage(Set.of(), Interceptor.targetsOf(connection).stream().map(TableUsage::bare)
-                .filter(table -> isUsers(table) || table.equals(Targets.UNSEEN))
+        return new TableUsage(Set.of(), Interceptor.targetsOf(connection).stream().map(TableUsage::bareName)
+                .filter(table -> isApplicationTable(table) || table.equals(Targets.UNSEEN))
                 .collect(Collectors.toCollection(TreeSet::new)));
     }
 
-    /** Whether no write may be missing. */
+    /** Tells whether the set of written tables is known to be complete. */
     public boolean hasAllWrites() {
         return !writes.isEmpty() && !writes.contains(Targets.UNSEEN);
     }
 
-    public static boolean isUsers(String table) {
-        return !FRAMEWORKS_OWN.matcher(table).matches();
+    /** Tells whether the table belongs neither to Leasehold nor to a framework. */
+    public static boolean isApplicationTable(String table) {
+        return !FRAMEWORK_TABLES.matcher(table).matches();
     }
 
-    public static String bare(String table) {
+    /** Returns a table's name without its schema and quotes, in lower case. */
+    public static String bareName(String table) {
         return table.substring(table.lastIndexOf('.') + 1).replaceAll("[\"`]", "").toLowerCase(Locale.ROOT);
     }
 
@@ -106,7 +126,9 @@ public record TableUsage(Set<String> reads, Set<String> writes) {
         return new TableUsage(union(reads, other.reads), union(writes, other.writes));
     }
 
-    /** MySQL's answer has at least the query's own lock, unless that instrument is off. */
+    /**
+     * Returns null if the locks are hidden. MySQL shows at least this query's own lock, unless the instrument is off.
+     */
     private static List<List<String>> readLocks(Connection connection, String query) throws SQLException {
         try {
             List<List<String>> locks = Dialect.query(connection, query);
@@ -119,9 +141,9 @@ public record TableUsage(Set<String> reads, Set<String> writes) {
         }
     }
 
-    private static void tellOnce(String job, String remedy) {
+    private static void logOnce(String job, String remedy) {
         String message = Say.TABLES_UNSEEN.of(job, remedy == null ? "" : ": " + remedy);
-        if (!TOLD.add(job)) {
+        if (!LOGGED_JOBS.add(job)) {
             return;
         }
         if (remedy == null) {

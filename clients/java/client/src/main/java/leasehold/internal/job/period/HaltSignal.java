@@ -4,41 +4,55 @@ import java.util.concurrent.atomic.AtomicReference;
 import leasehold.LeaseException;
 import leasehold.internal.job.chunks.Shutdown;
 import leasehold.internal.job.store.HeldPeriod;
+import leasehold.internal.text.Reason;
 
-/** The {@link Halt} of one attempt, once it has any. Thread-safe. */
-public final class HaltSignal {
+/** Holds an attempt's {@link Halt}, so that all of its threads stop. Thread-safe. */
+final class HaltSignal {
     private final HeldPeriod held;
-    private final Shutdown stopping;
+    private final Shutdown shutdown;
     private final AtomicReference<Halt> current = new AtomicReference<>();
 
-    public HaltSignal(HeldPeriod held, Shutdown stopping) {
+    HaltSignal(HeldPeriod held, Shutdown shutdown) {
         this.held = held;
-        this.stopping = stopping;
+        this.shutdown = shutdown;
     }
 
-    /** Null if there is none. */
-    public Halt get() {
+    /** Returns null unless the attempt has been halted. */
+    Halt get() {
         return current.get();
     }
 
-    /** Whether no further chunk may begin. A shutdown counts from when this has seen it. */
-    public boolean poll() {
-        if (stopping.isRequested()) {
-            current.compareAndSet(null, new Halt(Halt.Kind.STOP, "the application is shutting down", false));
+    /** Tells whether no further chunk may begin. A shutdown halts the attempt only once this has seen it. */
+    boolean poll() {
+        if (shutdown.isRequested()) {
+            Reason reason = Reason.plain("the application is shutting down");
+            current.compareAndSet(null, new Halt(Halt.Kind.STOP, reason, false));
         }
         return get() != null;
     }
 
-    public void throwIfAny() {
+    void throwIfAny() {
         if (get() != null) {
-            throw get().toException(held.run(), held.record().describe(), held.declared().after() != null);
+            throw get().toException(held);
         }
     }
 
-    /** The first halt stands, unless a later one finds fault with the output. Returns the error to throw. */
-    public LeaseException add(Halt.Kind kind, String reason, boolean spoils) {
-        var next = new Halt(kind, reason, spoils);
-        return current.updateAndGet(first -> first == null || spoils && !first.spoils() ? next : first)
-                .toException(held.run(), held.record().describe(), held.declared().after() != null);
+    /** Halts the attempt, and leaves its output fit to be continued. Returns the error to throw. */
+    LeaseException raise(Halt.Kind kind, Reason reason) {
+        return raise(new Halt(kind, reason, false));
+    }
+
+    /** Halts the attempt, whose output must never be continued. Returns the error to throw. */
+    LeaseException raiseAndSpoil(Halt.Kind kind, Reason reason) {
+        return raise(new Halt(kind, reason, true));
+    }
+
+    /** The first halt stands, unless only a later one spoils the output. Returns the error to throw. */
+    LeaseException raise(Halt next) {
+        Halt standing = current.updateAndGet(first -> {
+            boolean replacesFirst = first == null || (next.spoilsOutput() && !first.spoilsOutput());
+            return replacesFirst ? next : first;
+        });
+        return standing.toException(held);
     }
 }

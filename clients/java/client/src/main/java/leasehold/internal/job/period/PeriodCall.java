@@ -5,16 +5,14 @@ import java.time.Duration;
 import java.time.OffsetDateTime;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Function;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
 import leasehold.FinalException;
 import leasehold.Handler;
 import leasehold.HeldException;
 import leasehold.JobOutcome;
 import leasehold.LeaseException;
 import leasehold.Run;
-import leasehold.internal.attempt.RunAttempt;
+import leasehold.internal.job.checks.PeriodFormatCheck;
 import leasehold.internal.job.checks.Readiness;
 import leasehold.internal.job.checks.Reporter;
 import leasehold.internal.job.chunks.Shutdown;
@@ -31,82 +29,71 @@ import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 import leasehold.internal.text.Say;
 
-/** A call of a job for one period: it finds out whether there is anything to do, and starts the period's run. */
-public record PeriodCall(JobStore history, JobSpec declared, Reporter reporter, Shutdown stopping, Supplier<String> holder,
-        Function<StartRequest, Run> starter, Function<Run, RunAttempt> attemptOf) {
-    /** The payload may be null. {@code givesUp} says which refusals end the wait. */
-    public record StartRequest(boolean again, Object payload, Predicate<JsonNode> givesUp,
-            boolean prefersFastDigests) {}
-
-    /** One that finds before its first step that it must start over, one that finds it later, and the last. */
-    private static final int ATTEMPTS = 3;
-    /** A host whose clock is ahead by no more waits, because it may have only this one call. */
-    private static final Duration SKEW = Duration.ofSeconds(10);
+/** A call of a job for one period. It finds out whether there is anything to do, and makes the attempts. */
+public record PeriodCall(JobStore store, JobSpec spec, Reporter reporter, Shutdown shutdown, RunStarter starter) {
+    /** One attempt may find before its first step that it must start over, one may find it later, and one finishes. */
+    private static final int ATTEMPTS_MAX = 3;
+    /** A host whose clock is ahead by no more than this waits, because it may have only this one call. */
+    private static final Duration CLOCK_SKEW_MAX = Duration.ofSeconds(10);
 
     /** Ends the wait for the period's own lease once its holder has renewed it. A crashed holder is waited out. */
-    private final class Patience implements Predicate<JsonNode> {
-        private String seen;
+    private final class GivingUp implements Predicate<JsonNode> {
+        private String firstTerm;
 
         @Override
-        public boolean test(JsonNode result) {
-            JsonNode other = result.path("held_by");
-            if (stopping.isRequested() || !isOwn(result)) {
-                return isStopped(result);
+        public boolean test(JsonNode refusal) {
+            if (shutdown.isRequested() || !isHeldItself(refusal)) {
+                return isStopped(refusal);
             }
-            String term = other.path("fence").asText() + " " + other.path("until").asText();
-            seen = seen == null ? term : seen;
-            return other.path("holder").asText().equals(holder.get()) || !term.equals(seen);
+            JsonNode lease = refusal.path("held_by");
+            String term = lease.path("fence").asText() + " " + lease.path("until").asText();
+            if (firstTerm == null) {
+                firstTerm = term;
+            }
+            return lease.path("holder").asText().equals(starter.holder()) || !term.equals(firstTerm);
         }
     }
 
     public <E extends Exception> JobOutcome execute(Handler<PeriodWork, E> code) throws E {
         JobOutcome outcome = settle(code);
-        if (outcome == JobOutcome.STOPPED && !stopping.isRequested()) {
-            Link.LOG.warn("{} was cancelled, closed or paused by an operator", history.run());
+        if (outcome == JobOutcome.STOPPED && !shutdown.isRequested()) {
+            Link.LOG.warn("{} was cancelled, closed or paused by an operator", store.run());
         } else {
-            Link.LOG.info("{}: {}", history.run(), outcome);
+            Link.LOG.info("{}: {}", store.run(), outcome);
         }
         return outcome;
     }
 
-    public JobOutcome reportWaiting(String reason) {
-        return outcomeOf(tellWhyItWaits(reason));
+    String periodName() {
+        return spec.period().name();
     }
 
-    private JsonNode tellWhyItWaits(String reason) {
-        Link.LOG.info("{} waits: {}", history.run(), reason);
-        return reporter.tryToReport(declared.period().name(), Reporter.Code.WAITING, reason);
-    }
-
-    private static JobOutcome outcomeOf(JsonNode answer) {
-        return Reporter.isCancelled(answer) ? JobOutcome.STOPPED : JobOutcome.NOT_READY;
+    JobOutcome reportWaiting(String reason) {
+        return outcomeOfWaiting(tellWhyItWaits(reason));
     }
 
     private <E extends Exception> JobOutcome settle(Handler<PeriodWork, E> code) throws E {
         PeriodAttempt earlier = null;
-        for (int count = 0; count < ATTEMPTS; count++) {
-            Map<String, JobRow> rows = history.readOrCreate();
-            JobOutcome outcome = decideEarly(new PeriodRecord(history, rows == null ? Map.of() : rows));
+        for (int count = 0; count < ATTEMPTS_MAX; count++) {
+            Map<String, JobRow> rows = store.readOrCreate();
+            boolean hasNewTable = rows == null;
+            JobOutcome outcome = decideWithoutLease(new PeriodRecord(store, hasNewTable ? Map.of() : rows));
             if (outcome != null) {
                 return outcome;
             }
-            String place = DatabaseIdentity.find(history);
+            String database = DatabaseIdentity.find(store);
             PeriodAttempt attempt;
             try {
-                attempt = start(false, place);
+                attempt = start(database, false);
             } catch (HeldException refusal) {
-                if (!isOwn(refusal.result()) && !isStopped(refusal.result())) {
-                    throw refusal;
-                }
-                return isStopped(refusal.result()) ? JobOutcome.STOPPED : JobOutcome.ELSEWHERE;
+                return outcomeOfHeldRun(refusal);
             } catch (FinalException refusal) {
-                if (declared.release() == null || !refusal.result().path("state").asText().equals("finished")
-                        || history.markFinished()) {
-                    return afterEnd(refusal, place);
+                if (!mustReleaseAgain(refusal)) {
+                    return outcomeOfEndedRun(refusal, database);
                 }
-                attempt = start(true, place); // it has been reopened, or a restore has lost its record
+                attempt = start(database, true);
             }
-            outcome = attempt.execute(code, rows == null, earlier);
+            outcome = attempt.execute(code, hasNewTable, earlier);
             if (outcome != null) {
                 return outcome;
             }
@@ -115,52 +102,59 @@ public record PeriodCall(JobStore history, JobSpec declared, Reporter reporter, 
             }
             earlier = attempt;
         }
-        throw new LeaseException(history.run() + " has not finished: it had to start over twice in one call");
+        throw new LeaseException(store.run() + " has not finished: it had to start over twice in one call");
     }
 
-    /** From the record alone, so that a period that waits freezes nothing. Null if it needs an attempt. */
-    private JobOutcome decideEarly(PeriodRecord record) {
-        if (record.period != null) {
-            refuseLeftover();
+    /** Decides from the record, so that a waiting period freezes no rows. Returns null if it needs an attempt. */
+    private JobOutcome decideWithoutLease(PeriodRecord record) {
+        if (record.period != null && store.isLeftOver()) {
+            throw reporter.refuse(periodName(), store.run(), Say.RECORD_LEFT_OVER.reason());
         }
         if (record.is(RowState.Period.FINISHED)) {
             return JobOutcome.ALREADY_FINISHED;
         }
-        if (record.is(RowState.Period.CLOSED) || stopping.isRequested()) {
+        if (record.is(RowState.Period.CLOSED) || shutdown.isRequested()) {
             return JobOutcome.STOPPED;
         }
         if (record.period == null) {
             checkFormat();
         }
-        var findings = new PeriodFacts(record, declared);
-        if (!PeriodDecision.atBeginning(findings.facts).is(Action.FINISH)) {
-            findings.note(Fact.UNREADY, Readiness.find(history, declared).obstacle());
+        var facts = new PeriodFacts(record, spec);
+        if (!facts.decideAtBeginning().is(Action.FINISH)) {
+            facts.note(Fact.UNREADY, Readiness.findObstacle(store, spec));
         }
-        PeriodDecision decision = PeriodDecision.atBeginning(findings.facts);
+        PeriodDecision decision = facts.decideAtBeginning();
         if (decision.is(Action.WAIT)) {
-            JsonNode answer = tellWhyItWaits(findings.explain(decision.cause()));
-            // Patience does not help a period that has ended, as when a restore has lost its record and its input.
-            return List.of("finished", "failed").contains(answer.path("state").asText()) ? null : outcomeOf(answer);
+            JsonNode answer = tellWhyItWaits(facts.explain(decision).toString());
+            // Waiting does not help a period that has ended, as when a restore has lost its record and its input.
+            boolean hasEnded = List.of("finished", "failed").contains(answer.path("state").asText());
+            return hasEnded ? null : outcomeOfWaiting(answer);
         }
-        if (!declared.hasCalendar() && declared.after() == null) {
-            return null;
-        }
-        JsonNode answer = reporter.report(declared.period().name(), null, null);
-        return Reporter.isCancelled(answer) ? JobOutcome.STOPPED
-                : answer.has("time") && declared.hasCalendar()
-                ? awaitEnd(OffsetDateTime.parse(answer.get("time").asText())) : null;
+        return spec.hasCalendar() || spec.hasEarlierJob() ? announce() : null;
     }
 
-    /** Null once the coordinator's clock agrees that the period is due. */
-    private JobOutcome awaitEnd(OffsetDateTime coordinatorsTime) {
-        Duration early = Duration.between(coordinatorsTime, declared.period().end().plus(declared.delay()));
-        if (early.compareTo(SKEW) > 0) {
-            String reason = Say.CLOCK_AHEAD.of(early.toSeconds());
-            Link.LOG.warn("{} does not begin, because {}", history.run(), reason);
+    /** Tells the coordinator that nothing holds the period up. Returns null if the answer lets it begin. */
+    private JobOutcome announce() {
+        JsonNode answer = reporter.reportNoObstacle(periodName());
+        if (Reporter.isCancelled(answer)) {
+            return JobOutcome.STOPPED;
+        }
+        if (answer.has("time") && spec.hasCalendar()) {
+            return awaitDueTime(OffsetDateTime.parse(answer.get("time").asText()));
+        }
+        return null;
+    }
+
+    /** Returns null once the coordinator's clock agrees that the period is due. */
+    private JobOutcome awaitDueTime(OffsetDateTime coordinatorTime) {
+        Duration remaining = Duration.between(coordinatorTime, spec.period().end().plus(spec.schedule().delay()));
+        if (remaining.compareTo(CLOCK_SKEW_MAX) > 0) {
+            String reason = Say.CLOCK_AHEAD.of(remaining.toSeconds());
+            Link.LOG.warn("{} does not begin, because {}", store.run(), reason);
             return reportWaiting(reason);
         }
         try {
-            Thread.sleep(early.isNegative() ? 0 : early.toMillis() + 1);
+            Thread.sleep(remaining.isNegative() ? 0 : remaining.toMillis() + 1);
             return null;
         } catch (InterruptedException interrupt) {
             Thread.currentThread().interrupt();
@@ -168,57 +162,77 @@ public record PeriodCall(JobStore history, JobSpec declared, Reporter reporter, 
         }
     }
 
-    /** Comes before the period has a record or a lease, because afterwards it cannot get another name. */
+    /** This comes before the period has a record or a lease, because afterwards it cannot get another name. */
     private void checkFormat() {
-        String reason = declared.output().findWrongFormat(history);
+        String reason = PeriodFormatCheck.find(store, spec.output());
         if (reason != null) {
-            reporter.tryToReport(declared.period().name(), Reporter.Code.BLOCKED, reason);
+            reporter.tryToReport(periodName(), Reporter.Code.BLOCKED, reason);
             throw new LeaseException(reason);
         }
     }
 
-    private void refuseLeftover() {
-        if (history.isLeftOver()) {
-            reporter.tryToReport(declared.period().name(), Reporter.Code.BLOCKED, Say.RECORD_LEFT_OVER.of());
-            throw new LeaseException(history.run() + " did not begin: " + Say.RECORD_LEFT_OVER.of());
-        }
+    private PeriodAttempt start(String database, boolean again) {
+        Object payload = database == null ? null : Wire.object().put("place", database);
+        JobRow period = store.readPeriod();
+        boolean prefersFastDigests = spec.prefersFastDigests(period == null ? null : period.basis());
+        Run run = starter.start(new RunStarter.Request(again, payload, new GivingUp(), prefersFastDigests));
+        return new PeriodAttempt(this, run);
     }
 
-    private PeriodAttempt start(boolean again, String place) {
-        Object payload = place == null ? null : Wire.object().put("place", place);
-        JobRow period = history.read().get(JobStore.PERIOD);
-        boolean isFast = declared.prefersFastDigests(period == null ? null : period.basis());
-        return new PeriodAttempt(this, starter.apply(new StartRequest(again, payload, new Patience(), isFast)));
-    }
-
-    private JobOutcome afterEnd(FinalException refusal, String place) {
-        String state = refusal.result().path("state").asText();
-        if (state.equals("cancelled")) {
+    private JobOutcome outcomeOfHeldRun(HeldException refusal) {
+        if (isStopped(refusal.result())) {
             return JobOutcome.STOPPED;
         }
-        if (!state.equals("finished")) {
-            throw new LeaseException(Say.NEEDS_OPERATOR.of(history.run()), refusal);
+        if (isHeldItself(refusal.result())) {
+            return JobOutcome.ELSEWHERE;
         }
-        if (history.markFinished()) {
-            return JobOutcome.ALREADY_FINISHED;
-        }
-        String other = refusal.result().path("place").asText(place);
-        throw place == null || place.equals(other) ? start(true, place).disown("has finished")
-                : leaveAlone(Say.FINISHED_IN_COPY.of(other, place));
+        throw refusal;
     }
 
-    /** The lease stays finished. The record remembers, because the coordinator forgets it after 30 days. */
-    private LeaseException leaveAlone(String reason) {
-        history.mark(RowState.Period.MUST_START_OVER);
-        reporter.tryToReport(declared.period().name(), Reporter.Code.BLOCKED, reason);
-        return new LeaseException(history.run() + " did not begin: " + reason);
+    /** A finished release runs again if a redo has reopened it, or if a restore has lost its record. */
+    private boolean mustReleaseAgain(FinalException refusal) {
+        return spec.isRelease() && stateIn(refusal).equals("finished") && !store.markFinished();
+    }
+
+    /** The coordinator says that the run has ended. If it has finished, the record must agree. */
+    private JobOutcome outcomeOfEndedRun(FinalException refusal, String database) {
+        if (stateIn(refusal).equals("cancelled")) {
+            return JobOutcome.STOPPED;
+        }
+        if (!stateIn(refusal).equals("finished")) {
+            throw new LeaseException(Say.NEEDS_OPERATOR.of(store.run()), refusal);
+        }
+        if (store.markFinished()) {
+            return JobOutcome.ALREADY_FINISHED;
+        }
+        String finishedIn = refusal.result().path("place").asText(database);
+        if (database == null || database.equals(finishedIn)) {
+            throw start(database, true).refuseLostRecord("has finished");
+        }
+        // The run stays finished. The record remembers, because the coordinator forgets the run after 30 days.
+        store.mark(RowState.Period.MUST_START_OVER);
+        throw reporter.refuse(periodName(), store.run(), Say.FINISHED_IN_COPY.reason(finishedIn, database));
+    }
+
+    private JsonNode tellWhyItWaits(String reason) {
+        Link.LOG.info("{} waits: {}", store.run(), reason);
+        return reporter.tryToReport(periodName(), Reporter.Code.WAITING, reason);
+    }
+
+    private static JobOutcome outcomeOfWaiting(JsonNode answer) {
+        return Reporter.isCancelled(answer) ? JobOutcome.STOPPED : JobOutcome.NOT_READY;
     }
 
     private boolean isStopped(JsonNode refusal) {
-        return stopping.isRequested() || refusal.path("reason").asText().equals("paused");
+        return shutdown.isRequested() || refusal.path("reason").asText().equals("paused");
     }
 
-    private boolean isOwn(JsonNode result) {
-        return Wire.label(result.path("held_by")).equals(history.run());
+    /** Tells whether the lease in the way is this period's own, and not another run's that has its rows. */
+    private boolean isHeldItself(JsonNode refusal) {
+        return Wire.label(refusal.path("held_by")).equals(store.run());
+    }
+
+    private static String stateIn(FinalException refusal) {
+        return refusal.result().path("state").asText();
     }
 }

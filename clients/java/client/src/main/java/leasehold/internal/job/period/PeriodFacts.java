@@ -4,106 +4,170 @@ import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Predicate;
-import java.util.function.Supplier;
 import leasehold.internal.job.chunks.OutputMonitor;
 import leasehold.internal.job.rules.PeriodDecision;
-import leasehold.internal.job.rules.PeriodDecision.Cause;
 import leasehold.internal.job.rules.PeriodDecision.Fact;
 import leasehold.internal.job.spec.JobSpec;
+import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.PartNote;
 import leasehold.internal.job.store.PeriodRecord;
+import leasehold.internal.job.store.RowState;
+import leasehold.internal.text.Reason;
 import leasehold.internal.text.Say;
 
-/** The facts that an attempt has found for {@link PeriodDecision}, and the words for them. Not thread-safe. */
-public final class PeriodFacts {
-    final Set<Fact> facts = EnumSet.noneOf(Fact.class);
-    private final Map<Fact, String> details = new EnumMap<>(Fact.class);
+/** The facts that an attempt has found for {@link PeriodDecision}, each with its reason. Not thread-safe. */
+final class PeriodFacts {
+    private final Set<Fact> facts = EnumSet.noneOf(Fact.class);
+    private final Map<Fact, Reason> reasons = new EnumMap<>(Fact.class);
+    private final PeriodRecord record;
     private final int version;
     private int storedVersion;
-    /** The rows that are reversed already, and so are no output. */
-    private final Supplier<Map<String, Long>> reversed;
 
-    public PeriodFacts(PeriodRecord record, JobSpec declared) {
-        version = declared.version();
+    /** Begins with the facts that need only the record and the job's declaration. */
+    PeriodFacts(PeriodRecord record, JobSpec spec) {
+        this.record = record;
+        version = spec.version();
         storedVersion = record.plan().version();
-        reversed = () -> record.plan().reversed();
-        facts.addAll(record.facts(version));
-        if (facts.contains(Fact.OUTDATED)) {
-            details.put(Fact.MIXED, record.isWithdrawn() ? "an operator has started it over"
-                    : Say.CHANGED_WHILE_RUNNING.of());
+        noteState();
+        if (record.hasOutput()) {
+            facts.add(progressOfParts());
         }
-        if (declared.output().isDeclared() && declared.after() == null) {
+        if (version > storedVersion) {
+            facts.add(Fact.NEWER);
+        } else if (version < storedVersion) {
+            facts.add(Fact.OLDER);
+        }
+        if (spec.canDeleteOutput()) {
             facts.add(Fact.BUILT_IN);
         }
     }
 
-    /** Adds the fact unless the detail is null. */
-    public void note(Fact fact, String detail) {
-        if (detail != null) {
+    PeriodDecision decideAtBeginning() {
+        return PeriodDecision.atBeginning(facts);
+    }
+
+    PeriodDecision decideIfAccepted() {
+        Set<Fact> withAcceptance = EnumSet.of(Fact.ACCEPTED);
+        withAcceptance.addAll(facts);
+        return PeriodDecision.atBeginning(withAcceptance);
+    }
+
+    PeriodDecision decideAtEnd() {
+        return PeriodDecision.atEnd(facts);
+    }
+
+    boolean has(Fact fact) {
+        return facts.contains(fact);
+    }
+
+    boolean canDiscard() {
+        return has(Fact.FUNCTION) || has(Fact.BUILT_IN);
+    }
+
+    void add(Fact fact) {
+        facts.add(fact);
+    }
+
+    /** Adds the fact unless the reason is null, which is how a check says that it has found nothing. */
+    void note(Fact fact, Reason reason) {
+        if (reason != null) {
             facts.add(fact);
-            details.put(fact, detail);
+            reasons.put(fact, reason);
         }
     }
 
-    /** Compares the output's present counts with the sum of the parts' notes, and with the counts to expect. */
-    public void noteCounts(PartNote noted, Map<String, Long> expected, Map<String, Long> counts) {
-        counts.keySet().stream().filter(entry -> counts.get(entry) > reversed.get().getOrDefault(entry, 0L)).findFirst()
-                .ifPresent(entry -> note(Fact.ROWS, Say.FOREIGN_ROWS.of(entry, counts.get(entry) + " rows")));
+    void note(Fact fact, String reason) {
+        note(fact, reason == null ? null : Reason.plain(reason));
+    }
+
+    /** Compares the output's present counts with the expected ones, and with what the parts have noted. */
+    void noteCounts(Map<String, Long> expected, Map<String, Long> counts) {
+        note(Fact.ROWS, findRows(counts));
         note(Fact.GONE, OutputMonitor.findLoss(expected, counts));
         facts.remove(Fact.UNSEEN);
-        if (!counts.isEmpty() && noted.wrote() && !noted.hasRows()
-                && counts.values().stream().allMatch(one -> one == 0)) {
-            note(Fact.UNSEEN, Say.OUTPUT_UNSEEN.of(String.join(", ", counts.keySet())));
+        PartNote noted = record.sumNotes();
+        boolean isOutputEmpty = !counts.isEmpty() && counts.values().stream().allMatch(count -> count == 0);
+        if (isOutputEmpty && noted.wrote() && !noted.hasRows()) {
+            note(Fact.UNSEEN, Say.OUTPUT_UNSEEN.reason(String.join(", ", counts.keySet())));
         }
     }
 
-    /** Names the first entry that passes the test. Null if none does. */
-    public static String describeRows(Map<String, Long> counts, Predicate<String> test) {
-        return counts.keySet().stream().filter(test).findFirst()
-                .map(entry -> "its output " + entry + " has " + counts.get(entry) + " rows of this period")
-                .orElse(null);
-    }
-
-    /** There is work that no committed chunk has compared with the basis. */
-    public void noteMoreWork() {
+    /** Notes that there is work that no committed chunk has compared with the basis. */
+    void noteUncomparedWork() {
         if (facts.remove(Fact.ALL)) {
             facts.add(Fact.SOME);
         }
     }
 
-    public void noteFunction() {
+    void noteDiscardFunction() {
         facts.remove(Fact.BUILT_IN);
         facts.add(Fact.FUNCTION);
     }
 
-    public boolean canDiscard() {
-        return facts.contains(Fact.FUNCTION) || facts.contains(Fact.BUILT_IN);
-    }
-
-    /** The record has been reset. */
-    public void forgetRecord() {
+    /** Keeps only the facts about the job's code, because the record has been reset. */
+    void forgetRecord() {
         facts.retainAll(Set.of(Fact.FUNCTION, Fact.BUILT_IN));
         storedVersion = version;
     }
 
-    public String explain(Cause cause) {
-        return switch (cause) {
-            case NONE -> "";
-            case UNREADY -> details.get(Fact.UNREADY);
-            case SUPERSEDED -> "version " + storedVersion + " has begun it, and this host has version " + version;
-            case EMPTY -> details.get(Fact.EMPTY);
-            case FOREIGN -> details.get(Fact.ROWS);
-            case MIXED -> details.getOrDefault(Fact.MIXED,
-                    Say.MARKED_TO_DISCARD.of());
-            case UNTRUSTED -> "it has writes without a position, as those of a Batch step are";
-            case GONE -> details.get(Fact.GONE);
-            case VERSION -> Say.VERSION_CHANGED.of(storedVersion, version);
-            case STEPS -> details.get(Fact.STEPS);
-            case BASIS -> details.get(facts.contains(Fact.UNREADY) ? Fact.UNREADY : Fact.CHANGED);
-            case UNSEEN -> details.get(Fact.UNSEEN);
-            case KEPT -> details.get(Fact.KEPT);
-            case CHECK -> details.get(Fact.REFUTED);
+    /** Returns the words for the decision's cause. */
+    Reason explain(PeriodDecision decision) {
+        return switch (decision.cause()) {
+            case NONE -> Reason.plain("");
+            case UNREADY -> reasons.get(Fact.UNREADY);
+            case SUPERSEDED ->
+                Reason.plain("version " + storedVersion + " has begun it, and this host has version " + version);
+            case EMPTY -> reasons.get(Fact.EMPTY);
+            case FOREIGN -> reasons.get(Fact.ROWS);
+            case MIXED -> reasons.getOrDefault(Fact.MIXED, Say.MARKED_TO_DISCARD.reason());
+            case UNTRUSTED -> Reason.plain("it has writes without a position, as those of a Batch step are");
+            case GONE -> reasons.get(Fact.GONE);
+            case VERSION -> Say.VERSION_CHANGED.reason(storedVersion, version);
+            case STEPS -> reasons.get(Fact.STEPS);
+            case BASIS -> reasons.get(has(Fact.UNREADY) ? Fact.UNREADY : Fact.CHANGED);
+            case UNSEEN -> reasons.get(Fact.UNSEEN);
+            case KEPT -> reasons.get(Fact.KEPT);
+            case CHECK -> reasons.get(Fact.REFUTED);
         };
+    }
+
+    private void noteState() {
+        if (record.is(RowState.Period.COMPLETE)) {
+            facts.add(Fact.COMPLETE);
+        } else if (record.is(RowState.Period.FINISHED)) {
+            facts.add(Fact.FINISHED);
+        } else if (record.is(RowState.Period.MUST_START_OVER)) {
+            facts.add(Fact.MIXED);
+            noteAcceptableCause();
+        }
+    }
+
+    /** An operator may accept the output of a period that was marked for one of these two causes. */
+    private void noteAcceptableCause() {
+        if (record.wasStartedOverByOperator()) {
+            facts.add(Fact.OUTDATED);
+            reasons.put(Fact.MIXED, Reason.plain("an operator has started it over"));
+        } else if (record.plan().isOutdated()) {
+            facts.add(Fact.OUTDATED);
+            reasons.put(Fact.MIXED, Say.CHANGED_WHILE_RUNNING.reason());
+        }
+    }
+
+    private Fact progressOfParts() {
+        if (record.parts.values().stream().anyMatch(JobRow::isUntrusted)) {
+            return Fact.UNTRUSTED;
+        }
+        return record.areAllDone() ? Fact.ALL : Fact.SOME;
+    }
+
+    /** Describes the first entry that has rows, or returns null. Rows that are reversed already are no output. */
+    private Reason findRows(Map<String, Long> counts) {
+        Map<String, Long> reversed = record.plan().reversedRows();
+        for (String entry : counts.keySet()) {
+            if (counts.get(entry) > reversed.getOrDefault(entry, 0L)) {
+                return Say.FOREIGN_ROWS.reason(entry, counts.get(entry) + " rows");
+            }
+        }
+        return null;
     }
 }

@@ -2,17 +2,14 @@ package leasehold.internal.job.period;
 
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Supplier;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import leasehold.Handler;
 import leasehold.JobPeriod;
 import leasehold.Lease;
@@ -21,7 +18,7 @@ import leasehold.LeaseScope;
 import leasehold.NotCommittedException;
 import leasehold.Run;
 import leasehold.internal.attempt.RunAttempt;
-import leasehold.internal.jdbc.Interceptor;
+import leasehold.internal.job.batch.BatchOwner;
 import leasehold.internal.job.batch.BatchWork;
 import leasehold.internal.job.calendar.PeriodSpan;
 import leasehold.internal.job.checks.BasisDigests;
@@ -29,11 +26,12 @@ import leasehold.internal.job.checks.StepCheck;
 import leasehold.internal.job.checks.StepCheck.Step;
 import leasehold.internal.job.checks.Warnings;
 import leasehold.internal.job.chunks.ChunkLoop;
-import leasehold.internal.job.chunks.CommitListener;
 import leasehold.internal.job.chunks.OutputMonitor;
+import leasehold.internal.job.output.Output;
 import leasehold.internal.job.output.TableUsage;
 import leasehold.internal.job.rules.PeriodDecision;
 import leasehold.internal.job.rules.PeriodDecision.Action;
+import leasehold.internal.job.rules.PeriodDecision.Cause;
 import leasehold.internal.job.rules.PeriodDecision.Fact;
 import leasehold.internal.job.spec.JobOutline;
 import leasehold.internal.job.spec.JobSpec;
@@ -45,128 +43,136 @@ import leasehold.internal.job.store.PartNote;
 import leasehold.internal.job.store.PeriodRecord;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.RowState;
+import leasehold.internal.job.store.TransactionScope;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Reason;
 
 /**
- * A period while the user's code works on it. The code names its steps as it goes, so the decision is made again before
- * each. {@link PeriodAttempt} does what comes before and after. Thread-safe.
+ * An attempt's second step: the job's code works on the period. The code names its steps as it goes, so the decision to
+ * continue or start over is made again before each of them. Thread-safe.
  */
-public final class PeriodWork implements ChunkLoop.Owner {
-    private static final long REPORT_MS = 5000;
+public final class PeriodWork implements BatchOwner {
+    private static final long REPORT_INTERVAL_MS = 5000;
     private static final int PART_BYTES = 120;
-    private static final Map<Lease, PeriodWork> WORKING = new ConcurrentHashMap<>();
+    private static final Map<Lease, PeriodWork> RUNNING = new ConcurrentHashMap<>();
 
-    private final HeldPeriod held;
+    // The attempt's other steps read these fields.
+    final HeldPeriod held;
+    final RunAttempt runAttempt;
+    final BasisDigests basis;
+    final PeriodFacts facts;
+    final HaltSignal halts;
+    final Warnings warnings;
+    final OutputMonitor monitor;
+    final Progress progress = new Progress();
+    final List<ResultCheck> checks = new CopyOnWriteArrayList<>();
+    final Totals totals = new Totals();
+
     private final Run run;
-    private final JobStore history;
-    private final JobSpec declared;
+    private final JobStore store;
+    private final JobSpec spec;
     private final PeriodRecord record;
-    private final RunAttempt attempt;
-    private final PeriodFacts findings;
-    private final BasisDigests basis;
-    private final HaltSignal halts;
-    private final Progress progress;
-    private final Warnings warnings;
-    private final OutputMonitor counts;
-    private final CompletionTransaction closing;
     private final BatchWork batch;
-    private final Thread ownThread = Thread.currentThread();
+    private final Thread callingThread = Thread.currentThread();
     private StepCheck steps;
     private Map<String, Long> firstCounts = Map.of();
-    private volatile JobPeriod.Action discard;
-    private volatile long reportAt;
+    private volatile JobPeriod.Action discardFunction;
+    private volatile long nextReportAt;
 
-    public PeriodWork(HeldPeriod held, RunAttempt attempt, PeriodFacts findings, BasisDigests basis, HaltSignal halts, Progress progress,
-            Warnings warnings) {
+    PeriodWork(PeriodCall call, HeldPeriod held, RunAttempt runAttempt, BasisDigests basis) {
         this.held = held;
-        run = held.run();
-        history = held.history();
-        declared = held.declared();
-        record = held.record();
-        this.attempt = attempt;
-        this.findings = findings;
+        this.runAttempt = runAttempt;
         this.basis = basis;
-        this.halts = halts;
-        this.progress = progress;
-        this.warnings = warnings;
+        run = held.run();
+        store = held.store();
+        spec = held.spec();
+        record = held.record();
+        facts = new PeriodFacts(record, spec);
+        halts = new HaltSignal(held, call.shutdown());
+        warnings = new Warnings(held, call.reporter());
         steps = new StepCheck(record.plan(), record.parts);
-        counts = new OutputMonitor(history, declared.output(), loss -> halts.add(Halt.Kind.LOSS, loss, true));
-        closing = new CompletionTransaction(held, findings, basis);
-        batch = new BatchWork(this, held, counts);
-        attempt.pacing = new CommitListener(true, this::noteWriteOutside, batch::noteDelete, this::noteWrite,
-                this::noteRead, warnings::noteTime);
-        attempt.pace.isSparing = true;
-        attempt.pace.isRedoable = isRedoable();
+        monitor = new OutputMonitor(store, spec.output(),
+                loss -> halts.raiseAndSpoil(Halt.Kind.LOSS, Reason.plain(loss)));
+        batch = new BatchWork(this, held, monitor);
+        runAttempt.pacing = new StatementListener(held, batch, warnings, progress);
+        runAttempt.pace.isSparing = true;
+        runAttempt.pace.isRedoable = isRedoable();
     }
 
-    /** Null unless the lease is that of a job whose code is running. */
+    // The job's code and the frameworks call the following methods.
+
+    /** Returns null unless the lease is that of a job whose code is running. */
     public static PeriodWork of(Lease lease) {
-        return WORKING.get(lease);
+        return RUNNING.get(lease);
     }
 
     public Run run() {
         return run;
     }
 
-    public JobStore history() {
-        return history;
+    public JobStore store() {
+        return store;
     }
 
     public BatchWork batch() {
         return batch;
     }
 
-    @Override
-    public PeriodSpan span() {
-        return declared.period();
-    }
-
     public synchronized void onStartOver(JobPeriod.Action action) {
         if (hasWorked()) {
             throw new IllegalStateException("call onStartOver before the job's first chunk");
         }
-        discard = Objects.requireNonNull(action);
-        findings.noteFunction();
-        attempt.pace.isRedoable = isRedoable();
+        discardFunction = Objects.requireNonNull(action);
+        facts.noteDiscardFunction();
+        runAttempt.pace.isRedoable = isRedoable();
         distrustLastChunks();
-        obey(true);
+        startOverIfNeeded();
     }
 
     /** The name may be null. */
-    public void check(String name, Callable<Boolean> test) {
-        closing.addCheck(name, test);
+    public void addCheck(String name, Callable<Boolean> test) {
+        checks.add(new ResultCheck(name, test));
     }
 
-    public void total(String name, Callable<? extends Number> sum) {
-        closing.addTotal(name, sum);
+    public void addTotal(String name, Callable<? extends Number> sum) {
+        totals.add(name, sum);
     }
 
-    /** Comes before the parts of a step, and returns their keys. */
+    /** Admits a step that has that many parts, and returns their keys. */
     public synchronized List<String> divide(String name, int count) {
         var step = new Step(name, count);
-        List<String> keys = count == 1 && record.parts.containsKey(name + " 1/1") ? List.of(name + " 1/1")
-                : IntStream.range(0, count).mapToObj(step::key).toList();
+        List<String> keys = IntStream.range(0, count).mapToObj(step::key).toList();
+        if (count == 1 && record.parts.containsKey(name + " 1/1")) { // An earlier release has numbered the only part.
+            keys = List.of(name + " 1/1");
+        }
         admit(step, keys, null);
         return keys;
     }
 
     public <P> void inChunks(String part, P start, JobPeriod.Chunk<P> work) {
-        JobRow first = enter(part);
-        RowState.Part last = mustCompareAtClose() ? RowState.Part.ENDED : RowState.Part.DONE;
-        new ChunkLoop<>(history, run, this, part, start, work).run(first, counts.new Part(part, first), last);
+        JobRow first = enterPart(part);
+        RowState.Part lastState = mustCompareAtCompletion() ? RowState.Part.ENDED : RowState.Part.DONE;
+        new ChunkLoop<>(store, run, this, part, start, work).run(first, monitor.follow(part, first), lastState);
     }
 
-    /** Makes the part's row, for another process. */
+    /** Makes the row of a part that another process will run. */
     public void handOut(String part) {
-        enter(part);
+        enterPart(part);
         progress.noteHandedOut(part);
-        attempt.pace.hasDeferred = true;
+        runAttempt.pace.hasDeferred = true;
     }
 
-    /** Whether no further chunk may begin. */
+    /** Tells whether no further chunk may begin. */
     public boolean isHalted() {
         return halts.poll();
+    }
+
+    // Loops and the steps of Spring Batch call the following methods.
+
+    @Override
+    public PeriodSpan span() {
+        return spec.period();
     }
 
     @Override
@@ -176,13 +182,13 @@ public final class PeriodWork implements ChunkLoop.Owner {
     }
 
     @Override
-    public boolean defers(boolean endsLoop) {
-        return attempt.pace.isSpent() && (attempt.pace.isRedoable || !endsLoop);
+    public boolean defersComparison(boolean endsLoop) {
+        return runAttempt.pace.isSpent() && (runAttempt.pace.isRedoable || !endsLoop);
     }
 
     @Override
     public void beforeCommit(String part, boolean endsLoop) {
-        history.backend().beforeCommit(new ChunkEnd(history.run(), part, endsLoop, canDiscard()));
+        store.hooks().beforeCommit(new ChunkEnd(store.run(), part, endsLoop, canDiscard()));
     }
 
     @Override
@@ -193,186 +199,138 @@ public final class PeriodWork implements ChunkLoop.Owner {
         afterChunk();
     }
 
+    @Override
     public void afterChunk() {
-        if (Link.now() >= reportAt) {
-            reportAt = Link.now() + REPORT_MS;
-            attempt.reportProgress(Wire.reason("at least " + record.describe(), PeriodRecord.PROGRESS_CHARACTERS));
+        if (Link.now() >= nextReportAt) {
+            nextReportAt = Link.now() + REPORT_INTERVAL_MS;
+            runAttempt.reportProgress(Wire.reason("at least " + record.describe(), PeriodRecord.PROGRESS_CHARACTERS));
         }
-        history.backend().afterChunk(history.run());
+        store.hooks().afterChunk(store.run());
     }
 
     @Override
     public boolean isStrict() {
-        return declared.isStrict() || !closing.isEmpty() || batch.allowsFailures();
+        return spec.isStrict() || !checks.isEmpty() || !totals.isEmpty() || batch.allowsFailures();
     }
 
-    /** Whether a doubt about committed output is only reported, since a start-over would wait for an operator. */
-    public boolean mustGoOn() {
+    @Override
+    public boolean isLenient() {
         return !isStrict() && !canDiscard();
     }
 
     @Override
-    public LeaseException refuteCycle(String reason) {
-        return halts.add(Halt.Kind.REFUTE, reason, true);
-    }
-
-    public <E extends Exception> void call(Handler<PeriodWork, E> code) throws E {
-        var scope = new LeaseScope(run);
-        WORKING.put(run, this);
-        try (scope) {
-            code.handle(this);
-        } finally {
-            WORKING.remove(run);
-        }
-    }
-
     public boolean canDiscard() {
-        return discard != null || declared.output().isDeclared() && declared.after() == null;
+        return discardFunction != null || spec.canDeleteOutput();
     }
 
-    /** Earlier code may have been content with the comparison of its last chunks. */
-    public void distrustLastChunks() {
-        if (mustCompareAtClose()) {
-            findings.noteMoreWork();
-        }
+    @Override
+    public boolean hasHalt() {
+        return halts.get() != null;
     }
 
-    public boolean hasWorked() {
-        return !progress.named().isEmpty() || batch.hasLaunched();
+    @Override
+    public LeaseException refuseCycle(Reason reason) {
+        return halts.raiseAndSpoil(Halt.Kind.REFUTE, reason);
     }
 
-    /** Steps of Spring Batch have written, but never in a transaction of the job's manager. */
-    public boolean hasOutputElsewhere() {
-        return progress.named().isEmpty() && progress.lastCommitted() == null && batch.findUnfollowedStep() != null;
+    @Override
+    public synchronized void refuseSteps(String cause) {
+        facts.note(Fact.STEPS, cause);
+        facts.add(Fact.SOME);
+        record.markToStartOver();
+        enforceDecision();
     }
 
-    /** Counts the output as the attempt finds it. */
-    public synchronized void countAtFirst() {
-        if (declared.output().isDeclared()) {
-            history.transact(null, open -> {
-                firstCounts = declared.output().count(open.connection());
-                declared.output().checkTypes(open.connection());
-                findings.note(Fact.KEPT, declared.output().findKept(open.connection(), false));
-            });
-            counts.latest = firstCounts;
-            findings.noteCounts(record.sumNotes(), record.expectedRows(), firstCounts);
-        }
-    }
-
-    /** Throws unless the code that has returned has done all that this attempt and the earlier ones began. */
-    public void requireAllWork() {
-        if (progress.hasHandedOut()) {
-            readPartsAgain();
-            if (progress.lastLoopElsewhere() != null) { // otherwise a later step has counted here
-                counts.latest = PartNote.of(record.parts.get(progress.lastLoopElsewhere())).rows();
-            }
-        }
-        for (String part : progress.named()) {
-            JobRow row = record.parts.get(part);
-            if (!batch.hasStep(part) && (row == null || !row.hasEnded())) {
-                throw new NotCommittedException(run + " has not finished: its code returned before the part '" + part
-                        + "' had ended", null);
-            }
-        }
-        batch.checkReplay();
-        record.parts.forEach((part, row) -> {
-            boolean isMissed = !progress.named().contains(part) || batch.isBehind(part);
-            if (isMissed && row.commits() > 0 && !row.isUntrusted()) {
-                misfit("it no longer has all of the part '" + part + "'");
-            }
-        });
-    }
-
-    /** Records the steps, and checks the result. The period has the state {@code passed} if this returns FINISH. */
-    public PeriodDecision close(RowState.Period passed, List<String> doubts) {
-        Set<String> writes = record.sumNotes().touched().merge(batch.touched()).writes();
-        Plan plan = record.plan().declaring(declared, record.period.fences()).sealing(steps.named)
-                .withAny("input", writes.isEmpty() ? null : warnings.addChangedInput(writes));
-        record.update(record.period.next(RowState.Period.WORKING, plan.text()));
-        return closing.decide(counts.latest, passed, doubts);
-    }
-
-    /** Comes before a Batch job, whose steps are not known yet. */
+    @Override
     public synchronized void beforeLaunch() {
-        findings.noteMoreWork();
-        obey(false);
+        facts.noteUncomparedWork();
+        enforceDecision();
     }
 
-    /** For a step that has a position. It passes the connection of its chunk, because the pool may have no other. */
+    @Override
     public void admitBatchStep(String name, Connection connection) {
         admit(Step.ofKey(name), List.of(name), connection);
         progress.noteBatchStep(name);
     }
 
-    public boolean hasHalt() {
-        return halts.get() != null;
-    }
+    // The attempt's other steps call the following methods.
 
-    /** Committed output has turned out not to fit this attempt's steps. Always throws. */
-    public synchronized void misfit(String cause) {
-        findings.note(Fact.STEPS, cause);
-        findings.facts.add(Fact.SOME);
-        record.spoil();
-        obey(false);
-    }
-
-    /**
-     * Acts on the findings so far. Code that has run may have read the output, or be writing on other threads, so then
-     * the discarding is left to a new attempt.
-     */
-    public synchronized void obey(boolean isBeforeCode) {
-        beforeChunk();
-        PeriodDecision decision = PeriodDecision.atBeginning(findings.facts);
-        String reason = findings.explain(decision.cause());
-        if (decision.is(Action.BLOCK)) {
-            throw halts.add(Halt.Kind.ofBlock(decision.cause()), reason,
-                    progress.lastCommitted() != null || progress.hasHandedOut());
+    /** Counts the output as the attempt finds it. */
+    synchronized void countFirst() {
+        Output output = spec.output();
+        if (!output.isDeclared()) {
+            return;
         }
-        if (decision.is(Action.START_OVER)) {
-            if (!isBeforeCode) {
-                boolean isFoundAgain = Set.of(PeriodDecision.Cause.BASIS, PeriodDecision.Cause.VERSION).contains(decision.cause())
-                        && !record.areAllDone() && !hasWorked();
-                if (!isFoundAgain) {
-                    record.spoil();
-                }
-                throw halts.add(Halt.Kind.REPEAT, reason, !isFoundAgain);
-            }
-            Link.LOG.warn("{} starts over after {}: {}", run, record.describe(), reason);
-            attempt.announceDiscard(reason);
-            forget(new StartOverTransaction(held, halts, warnings).run(discard, basis.text()));
+        store.transactUnleased(connection -> {
+            firstCounts = output.count(connection);
+            output.checkTypes(connection);
+            facts.note(Fact.KEPT, output.findKept(connection));
+        });
+        monitor.latestCounts = firstCounts;
+        facts.noteCounts(record.expectedRows(), firstCounts);
+    }
+
+    /** If only the completion can compare the whole basis, parts that older code has marked as done prove nothing. */
+    void distrustLastChunks() {
+        if (mustCompareAtCompletion()) {
+            facts.noteUncomparedWork();
         }
     }
 
-    /** Leaves a record without chunks. */
-    public synchronized void reset() {
-        JobRow[] reset = {null};
-        Plan carried = Plan.of(null).withAny("reversed", record.plan().reversed())
-                .withAny("input", warnings.addChangedInput(Set.of()));
-        history.transact(null, open -> reset[0] = record.reset(open.connection(), declared, basis.text(), carried));
-        forget(reset[0]);
+    /** Leaves a record without chunks. It discards no output. */
+    synchronized void resetRecord() {
+        Plan carried = Plan.EMPTY
+                .withReversedRows(record.plan().reversedRows())
+                .withInputDoubt(warnings.checkInput(Set.of()));
+        adoptReset(store.query(connection -> record.reset(connection, spec, basis.text(), carried)));
     }
 
-    private synchronized void admit(Step step, List<String> keys, Connection ofBatch) {
-        keys.forEach(key -> Wire.checkName(key, PART_BYTES));
-        if (!steps.named.containsKey(step.name()) && steps.hasCommits(step) && declared.output().isDeclared()) {
-            countAgain(ofBatch);
+    /** Takes over what the previous attempt of the same call has learned when it found that it must start over. */
+    void learnFrom(PeriodWork earlier) {
+        if (record.is(RowState.Period.MUST_START_OVER)) {
+            facts.note(Fact.MIXED, earlier.halts.get().reason());
         }
-        // Batch's partitions come in any order, and the keys of their items show a new division.
-        boolean isInOrder = Thread.currentThread() == ownThread && !(ofBatch != null && step.name().contains(":"));
-        findings.note(Fact.STEPS, steps.findMisfit(step, isInOrder, ofBatch == null && findings.canDiscard()));
-        if (!record.parts.keySet().containsAll(keys)) {
-            findings.noteMoreWork();
+        if (earlier.facts.has(Fact.BUILT_IN)) { // The code has shown that it declares no discard function.
+            startOverIfNeeded();
         }
-        obey(false);
-        steps.named.put(step.name(), step.count());
     }
 
-    /** Other processes, and chunks whose commit had no answer, may have changed them. */
-    private synchronized void readPartsAgain() {
-        Map<String, JobRow> rows = history.read();
+    /** Calls the job's code. Throws if the attempt was halted, even if the code has swallowed that exception. */
+    <E extends Exception> void runCode(Handler<PeriodWork, E> code) throws E {
+        var scope = new LeaseScope(run);
+        RUNNING.put(run, this);
+        try (scope) {
+            code.handle(this);
+        } finally {
+            RUNNING.remove(run);
+        }
+        halts.throwIfAny();
+    }
+
+    boolean hasWorked() {
+        return !progress.named().isEmpty() || batch.hasLaunched();
+    }
+
+    /** Tells whether steps of Spring Batch have written, but never in a transaction of the job's manager. */
+    boolean hasOutputElsewhere() {
+        return progress.named().isEmpty() && progress.lastCommitted() == null && batch.findUnfollowedStep() != null;
+    }
+
+    /** Returns the tables that the chunks of this attempt and of earlier ones have used. */
+    TableUsage tables() {
+        return record.sumNotes().tables().merge(batch.tables());
+    }
+
+    Map<String, Integer> namedSteps() {
+        return steps.named;
+    }
+
+    /** Other processes, and chunks whose commit had no answer, may have changed the parts' rows. */
+    synchronized void readPartsAgain() {
+        Map<String, JobRow> rows = store.read();
         rows.remove(JobStore.PERIOD);
         if (rows.values().stream().anyMatch(row -> row.fence() > run.fence())) {
-            throw history.lost(run.fence());
+            throw store.takenOverError(run.fence());
         }
         if (rows.values().stream().anyMatch(row -> row.is(RowState.Part.TORN))) {
             throw new NotCommittedException(run + ": a chunk committed by itself, and then failed", null);
@@ -380,82 +338,118 @@ public final class PeriodWork implements ChunkLoop.Owner {
         record.parts.putAll(rows);
     }
 
-    /** Whether a change of a watched query makes it start over without an operator, whatever it has committed. */
-    private boolean isRedoable() {
-        return attempt.checks.haveWatches() && canDiscard() && declared.output().kept().isEmpty();
-    }
-
-    private boolean mustCompareAtClose() {
-        return attempt.checks.compareAtClose() && !mustGoOn();
-    }
-
-    private synchronized JobRow enter(String part) {
+    /** Admits a part, and returns its row. */
+    private synchronized JobRow enterPart(String part) {
         if (progress.named().contains(part)) {
             if (record.parts.containsKey(part) && record.parts.get(part).hasEnded()) {
                 throw new IllegalStateException("the job has two parts named '" + part + "'; give each its own name");
             }
-            readPartsAgain();
+            readPartsAgain(); // The code has caught the loop's exception, and tries again.
         }
         admit(Step.ofKey(part), List.of(part), null);
         progress.noteLoop(part);
         if (!record.parts.containsKey(part)) {
             JobRow first = JobRow.of(run.fence(), 0, RowState.Part.WORKING);
-            ChunkLoop.transact(history, run, (open, scope) -> history.add(open.connection(), part, first));
+            TransactionScope.run(store, run, (transaction, scope) -> store.add(transaction.connection(), part, first));
             record.parts.put(part, first);
         }
         return record.parts.get(part);
     }
 
-    /** The code before a step may have deleted its rows. This attempt's own steps may have deleted some, too. */
-    private void countAgain(Connection open) {
-        Map<String, Long> expected = counts.latest;
-        List<Map<String, Long>> found = new ArrayList<>();
-        if (open == null) {
-            ChunkLoop.transact(history, run, (own, scope) -> found.add(declared.output().count(own.connection())));
-        } else {
-            try {
-                found.add(declared.output().count(open));
-            } catch (SQLException error) {
-                throw new LeaseException(run + ": " + error.getMessage(), error);
-            }
+    /** Throws unless the step may add to the committed output. Only a step of Spring Batch passes a connection. */
+    private synchronized void admit(Step step, List<String> keys, Connection batchConnection) {
+        keys.forEach(key -> Wire.checkName(key, PART_BYTES));
+        boolean resumesStep = !steps.named.containsKey(step.name()) && steps.hasCommits(step);
+        if (resumesStep && spec.output().isDeclared()) {
+            noteLostRows(batchConnection);
         }
-        if (OutputMonitor.findLoss(expected, found.get(0)) != null) {
-            findings.note(Fact.GONE, OutputMonitor.findLoss(firstCounts, found.get(0)));
+        // Batch's partitions come in any order, and the keys of their items show a new division.
+        boolean isBatch = batchConnection != null;
+        boolean isPartition = isBatch && step.name().contains(":");
+        boolean isInOrder = Thread.currentThread() == callingThread && !isPartition;
+        boolean suspectsNumbers = !isBatch && facts.canDiscard();
+        facts.note(Fact.STEPS, steps.findMismatch(step, isInOrder, suspectsNumbers));
+        if (!record.parts.keySet().containsAll(keys)) {
+            facts.noteUncomparedWork();
+        }
+        enforceDecision();
+        steps.named.put(step.name(), step.count());
+    }
+
+    /** The code before a step may have deleted the step's rows. What this attempt's own steps deleted is no loss. */
+    private void noteLostRows(Connection batchConnection) {
+        Map<String, Long> expected = monitor.latestCounts;
+        Map<String, Long> found = countOutput(batchConnection);
+        if (OutputMonitor.findLoss(expected, found) != null) {
+            facts.note(Fact.GONE, OutputMonitor.findLoss(firstCounts, found));
         }
     }
 
-    private void forget(JobRow reset) {
-        record.forget(reset);
-        findings.forgetRecord();
+    private Map<String, Long> countOutput(Connection batchConnection) {
+        Output output = spec.output();
+        if (batchConnection == null) {
+            return TransactionScope.run(store, run, (transaction, scope) -> output.count(transaction.connection()));
+        }
+        try {
+            return output.count(batchConnection);
+        } catch (SQLException error) {
+            throw new LeaseException(run + ": " + error.getMessage(), error);
+        }
+    }
+
+    /**
+     * Throws unless the work may go on. Code that has run may have read the output, or may be writing on other threads,
+     * so a start-over is left to a new attempt.
+     */
+    private void enforceDecision() {
+        PeriodDecision decision = decideOrBlock();
+        if (!decision.is(Action.START_OVER)) {
+            return;
+        }
+        boolean isChange = decision.cause() == Cause.BASIS || decision.cause() == Cause.VERSION;
+        if (isChange && !record.areAllDone() && !hasWorked()) { // The next attempt finds the same without a mark.
+            throw halts.raise(Halt.Kind.REPEAT, facts.explain(decision));
+        }
+        record.markToStartOver();
+        throw halts.raiseAndSpoil(Halt.Kind.REPEAT, facts.explain(decision));
+    }
+
+    /** Discards the output in this attempt, which is safe only before the code has done anything else. */
+    private synchronized void startOverIfNeeded() {
+        PeriodDecision decision = decideOrBlock();
+        if (decision.is(Action.START_OVER)) {
+            Reason reason = facts.explain(decision);
+            Link.LOG.warn("{} starts over after {}: {}", run, record.describe(), reason);
+            runAttempt.announceDiscard(reason.toString());
+            adoptReset(new StartOverTransaction(held, halts, warnings, discardFunction).run(basis.text()));
+        }
+    }
+
+    private PeriodDecision decideOrBlock() {
+        beforeChunk();
+        PeriodDecision decision = facts.decideAtBeginning();
+        if (decision.is(Action.BLOCK)) {
+            boolean mayHaveAddedOutput = progress.lastCommitted() != null || progress.hasHandedOut();
+            throw halts.raise(Halt.ofBlock(decision.cause(), facts.explain(decision), mayHaveAddedOutput));
+        }
+        return decision;
+    }
+
+    private void adoptReset(JobRow reset) {
+        record.adoptReset(reset);
+        facts.forgetRecord();
         steps = new StepCheck(record.plan(), record.parts);
         firstCounts = Map.of();
-        counts.latest = firstCounts;
-        history.backend().beforeFirstChunk(history.run(), history.transactions(), new JobOutline(declared));
+        monitor.latestCounts = firstCounts;
+        store.hooks().beforeFirstChunk(store.run(), store.transactions(), new JobOutline(spec));
     }
 
-    private void noteWrite(Connection connection, Supplier<String> updated) {
-        ChunkLoop.Scope scope = ChunkLoop.scope();
-        Connection own = scope != null && scope.span != null ? scope.connection
-                : Objects.requireNonNullElse(batch.openConnection(), connection);
-        if (own != connection && Interceptor.isIntercepted(own)) {
-            Stream.ofNullable(updated.get()).map(TableUsage::bare).filter(TableUsage::isUsers)
-                    .forEach(warnings::noteUpdateApart);
-        }
+    /** Tells whether a changed watched query makes the period start over by itself, whatever it has committed. */
+    private boolean isRedoable() {
+        return runAttempt.checks.haveWatches() && canDiscard() && spec.output().kept().isEmpty();
     }
 
-    private void noteRead(Connection connection, String sql) {
-        ChunkLoop.Scope scope = ChunkLoop.scope();
-        boolean isInChunk = connection == (scope != null ? scope.connection : batch.openConnection());
-        history.backend().beforeRead(sql, isInChunk);
-        if (!isInChunk) {
-            warnings.detours.note(connection, sql);
-        }
-    }
-
-    private void noteWriteOutside(Collection<Connection> used) {
-        batch.noteCommit(used);
-        if (progress.noteCommitOutside() && !batch.hasLaunched()) {
-            Link.LOG.warn("{} wrote outside its chunks, which a later attempt would repeat; put output in a step", run);
-        }
+    private boolean mustCompareAtCompletion() {
+        return runAttempt.checks.compareAtClose() && !isLenient();
     }
 }

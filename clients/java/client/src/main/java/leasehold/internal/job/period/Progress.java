@@ -6,55 +6,55 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** What the user's code has named and committed in one attempt. Parts are known by their keys. Thread-safe. */
-public final class Progress {
+final class Progress {
     private final Set<String> named = ConcurrentHashMap.newKeySet();
     private final Set<String> handedOut = ConcurrentHashMap.newKeySet();
     private final AtomicLong commitsOutside = new AtomicLong();
     private volatile String lastLoop;
     private volatile String lastCommitted;
 
-    public void noteLoop(String part) {
+    void noteLoop(String part) {
         named.add(part);
         lastLoop = part;
     }
 
-    /** One that has a position. */
-    public void noteBatchStep(String part) {
+    /** Notes a step of Spring Batch that has a position. */
+    void noteBatchStep(String part) {
         named.add(part);
     }
 
-    public void noteHandedOut(String part) {
+    void noteHandedOut(String part) {
         handedOut.add(part);
     }
 
-    public void noteCommit(String part) {
+    void noteCommit(String part) {
         lastCommitted = part;
     }
 
-    /** Returns whether it is the first write that has committed outside a chunk. */
-    public boolean noteCommitOutside() {
+    /** Notes a write that commits outside a chunk, and returns whether it is the first. */
+    boolean noteCommitOutside() {
         return commitsOutside.getAndIncrement() == 0;
     }
 
-    public Set<String> named() {
+    Set<String> named() {
         return Collections.unmodifiableSet(named);
     }
 
-    public boolean hasHandedOut() {
+    boolean hasHandedOut() {
         return !handedOut.isEmpty();
     }
 
-    /** The loop that the code named last, if another process has run it. Otherwise null. */
-    public String lastLoopElsewhere() {
+    /** Returns the loop that the code named last if another process has run it, and otherwise null. */
+    String lastLoopElsewhere() {
         return lastLoop != null && handedOut.contains(lastLoop) ? lastLoop : null;
     }
 
-    /** Null if no chunk has committed in this process. */
-    public String lastCommitted() {
+    /** Returns the part of the last chunk that has committed in this process, or null. */
+    String lastCommitted() {
         return lastCommitted;
     }
 
-    public long commitsOutside() {
+    long commitsOutside() {
         return commitsOutside.get();
     }
 }

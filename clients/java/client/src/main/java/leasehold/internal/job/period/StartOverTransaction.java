@@ -5,98 +5,117 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import leasehold.JobPeriod;
 import leasehold.LeaseException;
+import leasehold.internal.job.checks.TableProtectionCheck;
 import leasehold.internal.job.checks.Warnings;
-import leasehold.internal.job.chunks.ChunkLoop;
-import leasehold.internal.job.spec.JobSpec;
+import leasehold.internal.job.output.Output;
 import leasehold.internal.job.store.HeldPeriod;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.PeriodRecord;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.RowState;
+import leasehold.internal.job.store.TransactionScope;
 import leasehold.internal.job.store.Transactions;
+import leasehold.internal.text.Reason;
 
-/** The transaction that starts a period over. If it is refused or fails, the period can go on as before. */
-public final class StartOverTransaction {
+/** The transaction that discards a period's output. If it is refused or fails, the period can go on as before. */
+final class StartOverTransaction {
     private final HeldPeriod held;
     private final HaltSignal halts;
     private final Warnings warnings;
+    private final JobPeriod.Action discardFunction;
     private final PeriodRecord record;
-    private ChunkLoop.Scope scope;
-    private JobRow reset;
-    private String undiscarded;
+    private final Output output;
+    /** The scope is null until the transaction has begun. */
+    private TransactionScope scope;
+    private Reason undiscarded;
 
-    public StartOverTransaction(HeldPeriod held, HaltSignal halts, Warnings warnings) {
+    /** If the function is null, the declared output is deleted. */
+    StartOverTransaction(HeldPeriod held, HaltSignal halts, Warnings warnings, JobPeriod.Action discardFunction) {
         this.held = held;
         this.halts = halts;
         this.warnings = warnings;
+        this.discardFunction = discardFunction;
         record = held.record();
+        output = held.spec().output();
     }
 
-    /** The function may be null. Returns the period's new row. */
-    public JobRow run(JobPeriod.Action function, String basis) {
+    /** Returns the period's new row, which has that basis. */
+    JobRow run(String basis) {
         JobRow before = record.period;
-        record.spoil(); // in case the function commits a part of its work
+        record.markToStartOver(); // The function may commit a part of its work, and then fail.
         JobRow marked = record.period;
+        JobRow reset;
         try {
-            ChunkLoop.transact(held.history(), held.run(), (open, its) -> {
-                scope = its;
-                record.period = held.history().replace(open.connection(), JobStore.PERIOD, marked,
-                        marked.next(RowState.Period.MUST_START_OVER)); // which shows if it commits this transaction
-                discard(open, function, basis);
+            reset = TransactionScope.run(held.store(), held.run(), (transaction, opened) -> {
+                scope = opened;
+                // If the function commits this transaction itself, this write keeps the mark from being removed.
+                JobRow touched = marked.next(RowState.Period.MUST_START_OVER);
+                record.period = held.store().replace(transaction.connection(), JobStore.PERIOD, marked, touched);
+                Plan carried = discard(transaction);
                 scope.mustCompare = true;
+                return record.reset(transaction.connection(), held.spec(), basis, carried);
             });
         } catch (RuntimeException error) {
             record.period = marked;
-            unmark(before, error);
+            removeMark(before, error);
             throw error;
         }
         warnings.add(undiscarded);
         return reset;
     }
 
-    private void unmark(JobRow before, RuntimeException failure) {
+    /** Restores the period's row, unless the function may have committed something. */
+    private void removeMark(JobRow before, RuntimeException failure) {
+        if (scope == null || scope.otherCommits > 0) {
+            return;
+        }
         try {
-            if (scope != null && scope.otherCommits == 0) {
-                record.update(new JobRow(before.fence(), record.period.commits() + 1, before.state(), before.position(),
-                        before.basis(), before.fences()));
-            }
+            record.update(before.withCommits(record.period.commits() + 1));
         } catch (LeaseException error) {
             failure.addSuppressed(error);
         }
     }
 
-    /** A function that adds rows to a table has booked reversals there. */
-    private void discard(Transactions.Open open, JobPeriod.Action function, String basis) throws Exception {
-        JobSpec declared = held.declared();
-        Connection connection = open.connection();
-        String kept = declared.output().findKept(connection, true);
+    /** Discards the output, and returns what the new plan must remember about that. */
+    private Plan discard(Transactions.Open transaction) throws Exception {
+        Connection connection = transaction.connection();
+        Reason kept = output.lockAndFindKept(connection);
         if (kept != null) {
-            throw halts.add(Halt.Kind.KEEP, kept, false);
+            throw halts.raise(Halt.Kind.KEEP, kept);
         }
-        Map<String, Long> before = function == null ? Map.of() : declared.output().count(connection);
-        if (function != null) {
-            function.run();
+        Map<String, Long> before = Map.of();
+        if (discardFunction == null) {
+            output.delete(connection);
         } else {
-            declared.output().delete(connection);
+            before = output.count(connection);
+            discardFunction.run();
         }
-        open.flush();
-        undiscarded = declared.coverage().findUndiscarded(connection, held.history().job(), declared,
-                record.sumNotes().touched());
-        if (undiscarded != null && declared.output().isDeclared()) {
-            throw halts.add(Halt.Kind.BLOCK, "it must start over, but " + undiscarded, false);
+        transaction.flush();
+
+        var protection = new TableProtectionCheck(held.store(), held.spec());
+        undiscarded = protection.findUndiscarded(connection, record.sumNotes().tables());
+        if (undiscarded != null && output.isDeclared()) {
+            throw halts.raise(Halt.Kind.BLOCK, undiscarded.prepend("it must start over, but "));
         }
-        Map<String, Long> left = new LinkedHashMap<>(declared.output().count(connection));
-        left.values().removeIf(count -> count == 0);
-        Map<String, Long> booked = record.plan().reversed();
-        String remains = PeriodFacts.describeRows(left, entry -> left.get(entry) > booked.getOrDefault(entry, 0L)
-                && left.get(entry) <= before.getOrDefault(entry, Long.MAX_VALUE));
-        if (remains != null) {
-            throw halts.add(Halt.Kind.BLOCK, "it must start over, but after discarding, " + remains, false);
-        }
-        boolean isBlind = declared.release() == null
-                && declared.coverage().isBlind(connection, held.history(), declared, record.sumNotes());
-        reset = record.reset(connection, declared, basis,
-                Plan.of(null).withAny("blind", isBlind).withAny("reversed", left));
+        Map<String, Long> remaining = new LinkedHashMap<>(output.count(connection));
+        remaining.values().removeIf(count -> count == 0);
+        requireOnlyReversals(before, remaining);
+        boolean isBlind = !held.spec().isRelease() && protection.isBlind(connection, record.sumNotes());
+        Plan carried = isBlind ? Plan.EMPTY.asStartedOverBlind() : Plan.EMPTY;
+        return carried.withReversedRows(remaining);
+    }
+
+    /** Rows may remain if an earlier start-over has reversed them, or if the function has added reversals now. */
+    private void requireOnlyReversals(Map<String, Long> before, Map<String, Long> remaining) {
+        Map<String, Long> reversed = record.plan().reversedRows();
+        remaining.forEach((entry, count) -> {
+            boolean wasReversedEarlier = count <= reversed.getOrDefault(entry, 0L);
+            boolean hasNewReversals = count > before.getOrDefault(entry, Long.MAX_VALUE);
+            if (!wasReversedEarlier && !hasNewReversals) {
+                throw halts.raise(Halt.Kind.BLOCK, Reason.plain("it must start over, but after discarding, its output "
+                        + entry + " has " + count + " rows of this period"));
+            }
+        });
     }
 }

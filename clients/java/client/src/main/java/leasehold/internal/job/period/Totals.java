@@ -9,42 +9,45 @@ import java.util.concurrent.Callable;
 import leasehold.internal.link.Wire;
 
 /** The sums that a finished period publishes, as schemas/period.json describes them. Thread-safe. */
-public final class Totals {
-    private static final int MOST = 50;
+final class Totals {
+    private static final int TOTALS_MAX = 50;
     private static final int NAME_BYTES = 100;
-    private static final int DIGITS = 100;
+    private static final int CHARACTERS_MAX = 100;
 
     private final Map<String, Callable<? extends Number>> sums = new LinkedHashMap<>();
 
-    public synchronized void add(String name, Callable<? extends Number> sum) {
-        Wire.checkRange("the number of a job's totals", sums.size() + 1, 1, MOST);
+    synchronized void add(String name, Callable<? extends Number> sum) {
+        Wire.checkRange("the number of a job's totals", sums.size() + 1, 1, TOTALS_MAX);
         if (sums.putIfAbsent(Wire.checkName(name, NAME_BYTES), Objects.requireNonNull(sum)) != null) {
             throw new IllegalStateException("the job has two totals named '" + name + "'; give each its own name");
         }
     }
 
-    public synchronized boolean isEmpty() {
+    synchronized boolean isEmpty() {
         return sums.isEmpty();
     }
 
-    /** As decimal text. */
-    public synchronized Map<String, String> compute() throws Exception {
-        Map<String, String> totals = new LinkedHashMap<>();
+    synchronized Map<String, BigDecimal> compute() throws Exception {
+        Map<String, BigDecimal> totals = new LinkedHashMap<>();
         for (String name : sums.keySet()) {
-            totals.put(name, textOf(name, sums.get(name).call()));
+            totals.put(name, toDecimal(name, sums.get(name).call()));
         }
         return totals;
     }
 
-    /** Null, the sum of no rows in SQL, is 0. */
-    private static String textOf(String name, Number sum) {
-        if (!(sum == null || sum instanceof BigDecimal || sum instanceof BigInteger || sum instanceof Long
-                || sum instanceof Integer)) {
+    /** Null, which is the sum of no rows in SQL, counts as 0. */
+    private static BigDecimal toDecimal(String name, Number sum) {
+        if (sum == null) {
+            return BigDecimal.ZERO;
+        }
+        boolean isExact =
+                sum instanceof BigDecimal || sum instanceof BigInteger || sum instanceof Long || sum instanceof Integer;
+        if (!isExact) {
             throw new IllegalArgumentException("the total '" + name + "' must be a BigDecimal, BigInteger, Long or "
                     + "Integer, not a " + sum.getClass().getSimpleName());
         }
-        String text = new BigDecimal(Objects.toString(sum, "0")).toPlainString();
-        Wire.checkRange("the length of the total '" + name + "'", text.length(), 1, DIGITS);
-        return text;
+        var total = new BigDecimal(sum.toString());
+        Wire.checkRange("the length of the total '" + name + "'", total.toPlainString().length(), 1, CHARACTERS_MAX);
+        return total;
     }
 }

@@ -1,7 +1,5 @@
 package leasehold.internal.job.seal;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSetMetaData;
@@ -17,75 +15,58 @@ import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.job.output.Output;
 import leasehold.internal.job.output.OutputEntry;
-import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
 
 /**
  * The sealed columns of one period, as its plan describes them, in a connection's open transaction.
  * docs/reference/job-record.md defines their digest.
  */
 public final class SealedRows {
-    /** Stands in a query for FROM and WHERE of the period's rows. No SQL has that character. */
-    static final String ROWS = "\0";
-    /** PostgreSQL's, H2's and MySQL's error for a query with both an aggregate and a bare column, and no GROUP BY. */
+    /** In a query, this stands for the FROM and WHERE of the period's rows. No SQL has that character. */
+    static final String FROM_ROWS = "\0";
+    /** PostgreSQL, H2 and MySQL raise these for an aggregate beside a bare column, without a GROUP BY. */
     private static final List<String> UNGROUPED = List.of("42803", "90016");
     private static final int UNGROUPED_MYSQL = 1140;
 
     public final String table;
     final String payee;
     public final String amount;
-    /** Null if it has none. */
+    /** The currency's SQL is null if the seal names none. */
     final String currency;
-    final List<String> also = new ArrayList<>();
+    final List<String> also;
     private final Connection connection;
     private final Dialect dialect;
     private final String run;
     private final Output output;
-    /** Null until the server has been asked, as is the following. */
+    /** These two answers are null until the server has been asked. */
     private Boolean isAggregate;
     private String listing;
 
-    /** {@code run} is the label of the period's run. */
-    public SealedRows(Connection connection, String run, JsonNode columns, Output output) throws SQLException {
+    /** The run is the period's, as {@code kind/job/period}. */
+    public SealedRows(Connection connection, String run, SealColumns columns, Output output) throws SQLException {
         this.connection = connection;
         this.run = run;
         this.output = output;
         dialect = Dialect.of(connection);
-        table = columns.path("table").asText();
-        payee = expressionOf(columns.path("payee").asText());
-        amount = expressionOf(columns.path("amount").asText());
-        currency = columns.has("currency") ? expressionOf(columns.get("currency").asText()) : null;
-        columns.path("also").forEach(column -> also.add(column.asText()));
+        table = columns.table();
+        payee = expressionOf(columns.payee());
+        amount = expressionOf(columns.amount());
+        currency = columns.currency() == null ? null : expressionOf(columns.currency());
+        also = columns.also();
     }
 
-    /** As a plan stores it. The columns are the payee, the amount, and any others. The currency may be null. */
-    public static ObjectNode describe(List<String> output, List<String> columns, String currency) {
-        if (output.isEmpty()) {
-            throw new IllegalArgumentException(Say.SEAL_WITHOUT_OUTPUT.of());
-        }
-        if (columns.stream().anyMatch(String::isBlank) || columns.get(0).equals(columns.get(1))
-                || currency != null && currency.isBlank()) {
-            throw new IllegalArgumentException(Say.SEAL_INVALID.of());
-        }
-        ObjectNode sealing = Wire.object().put("table", OutputEntry.tableIn(output, columns.get(0) + " " + columns.get(1)))
-                .put("payee", columns.get(0)).put("amount", columns.get(1));
-        columns.stream().skip(2).forEach(sealing.putArray("also")::add);
-        return currency == null ? sealing : sealing.put("currency", currency);
-    }
-
-    /** A column gets the server's own quotes. */
-    public String expressionOf(String column) {
+    /** Gives a column's name the server's own quotes. */
+    String expressionOf(String column) {
         return OutputEntry.expressionOf(column, Output.quoteOf(dialect));
     }
 
-    /** The line break ends a comment. */
-    public String text(String value) {
+    /** Returns SQL that casts the value to text. The line break ends any comment in the job's SQL. */
+    String text(String value) {
         return "CAST(" + value + "\nAS "
                 + (dialect == Dialect.MYSQL ? "CHAR CHARACTER SET utf8mb4) COLLATE utf8mb4_bin" : "VARCHAR)");
     }
 
-    /** For comparisons, because a collation may ignore case, accents or trailing spaces. */
-    public String exact(String text) {
+    /** Returns SQL that compares the text exactly. A collation may ignore case, accents or trailing spaces. */
+    String exact(String text) {
         return switch (dialect) {
             case MYSQL -> "CAST(" + text + " AS BINARY)";
             case POSTGRESQL -> text + " COLLATE \"C\"";
@@ -93,56 +74,64 @@ public final class SealedRows {
         };
     }
 
-    /** The text that names a row's transfer: the payee, and after a slash the currency. */
-    public String key() {
-        return currency == null ? text(payee) : (dialect == Dialect.MYSQL ? "CONCAT(%s, '/', %s)" : "(%s || '/' || %s)")
-                .formatted(text(payee), text(currency));
+    /** Returns SQL for the key of a row's transfer: the payee and, after a slash, the currency. */
+    String key() {
+        if (currency == null) {
+            return text(payee);
+        }
+        String concatenation = dialect == Dialect.MYSQL ? "CONCAT(%s, '/', %s)" : "(%s || '/' || %s)";
+        return concatenation.formatted(text(payee), text(currency));
     }
 
-    public List<List<String>> ask(String sql) throws SQLException {
+    List<List<String>> select(String sql) throws SQLException {
         Query query = queryOf(sql);
         return Dialect.query(connection, query.sql(), query.parameters());
     }
 
-    /** The server decides: only an aggregate makes a row of no rows. */
+    /** Tells whether the amount aggregates a payee's rows. Only an aggregate yields a row when it reads none. */
     public boolean isAggregate() throws SQLException {
-        isAggregate = isAggregate != null ? isAggregate : !OutputEntry.isColumn(amount) && makesRowOfNone();
+        if (isAggregate == null) {
+            isAggregate = !OutputEntry.isColumn(amount) && yieldsRowWithoutInput();
+        }
         return isAggregate;
     }
 
-    /** Whether the amount depends on a condition, such as a minimum. */
+    /** Tells whether the amount depends on a condition, such as a minimum. */
     public boolean hasCondition() {
         return new AmountFormula(amount).hasCondition();
     }
 
-    /** A query for each payee and amount as text. */
-    public String listing() throws SQLException {
+    /** Returns SQL that lists each key and amount as text. */
+    String listing() throws SQLException {
         if (listing == null) {
-            listing = list("");
+            listing = buildListing("");
         }
         return listing;
     }
 
-    /** The listing, with each amount also as a double. */
-    public String listingWithValues() throws SQLException {
-        return list(", (" + amount + "\n) + 0e0 AS sealed_value");
+    /** Returns the SQL of the listing, with each amount also as a double. */
+    String listingWithValues() throws SQLException {
+        return buildListing(", (" + amount + "\n) + 0e0 AS sealed_value");
     }
 
-    private String list(String moreColumns) throws SQLException {
-        String amounts = text(amount) + " AS sealed_amount" + moreColumns + ROWS;
+    private String buildListing(String moreColumns) throws SQLException {
+        String amounts = text(amount) + " AS sealed_amount" + moreColumns + FROM_ROWS;
         if (!isAggregate()) {
             return "SELECT " + key() + " AS sealed_payee, " + amounts;
         }
-        // Only where it is needed, because another plan may round a sum otherwise, and so change a stored seal.
         String grouping = " GROUP BY " + payee + (currency == null ? "" : "\n, " + currency);
-        boolean isMerged = !ask("SELECT 1" + ROWS + grouping + " HAVING min(" + exact(key()) + ") <> max("
-                + exact(key()) + ") LIMIT 1").isEmpty();
-        return "SELECT min(" + key() + ") AS sealed_payee, " + amounts + grouping
-                + (isMerged ? ", " + exact(key()) : "");
+        String exactKey = exact(key());
+        String mergesPayees = " HAVING min(" + exactKey + ") <> max(" + exactKey + ") LIMIT 1";
+        // The exact key is added only if the collation would merge two payees. It changes the query's plan, which may
+        // round a sum in another way, and so break a stored seal.
+        if (!select("SELECT 1" + FROM_ROWS + grouping + mergesPayees).isEmpty()) {
+            grouping += ", " + exactKey;
+        }
+        return "SELECT min(" + key() + ") AS sealed_payee, " + amounts + grouping;
     }
 
-    /** The names of the table's FLOAT columns in lower case, on MySQL. Other servers write all digits. */
-    public List<String> readFloatColumns() throws SQLException {
+    /** Returns the names of the table's FLOAT columns on MySQL, in lower case. Other servers write all digits. */
+    List<String> readFloatColumns() throws SQLException {
         if (dialect != Dialect.MYSQL) {
             return List.of();
         }
@@ -151,70 +140,81 @@ public final class SealedRows {
                 .map(column -> column.get(0).toLowerCase(Locale.ROOT)).toList();
     }
 
-    /** From the catalog, because the login may not read all of them. */
-    public List<String> readColumnNames() throws SQLException {
+    /** Reads the table's columns from the catalog, because the login may not select all of them. */
+    List<String> readColumnNames() throws SQLException {
         String name = output.rowsOf(table, dialect).table();
-        if (dialect == Dialect.OTHER) {
-            return Interceptor.exempt(() -> {
-                try (PreparedStatement query = connection.prepareStatement("SELECT * FROM " + name + " WHERE 1 = 0")) {
-                    ResultSetMetaData columns = query.executeQuery().getMetaData();
-                    List<String> names = new ArrayList<>();
-                    for (int at = 1; at <= columns.getColumnCount(); at++) {
-                        names.add(columns.getColumnName(at));
-                    }
-                    return names;
-                }
-            });
-        }
-        return (dialect == Dialect.MYSQL ? Dialect.query(connection, "SHOW COLUMNS FROM " + name)
-                : Dialect.query(connection, "SELECT attname FROM pg_attribute WHERE attrelid = CAST(? AS regclass) "
-                        + "AND attnum > 0 AND NOT attisdropped", name)).stream().map(row -> row.get(0)).toList();
+        return switch (dialect) {
+            case MYSQL -> readFirstColumn("SHOW COLUMNS FROM " + name);
+            case POSTGRESQL -> readFirstColumn("SELECT attname FROM pg_attribute WHERE attrelid = CAST(? AS regclass) "
+                    + "AND attnum > 0 AND NOT attisdropped", name);
+            case OTHER -> Interceptor.exempt(() -> readColumnNamesFromDriver(name));
+        };
     }
 
+    private List<String> readFirstColumn(String sql, Object... parameters) throws SQLException {
+        return Dialect.query(connection, sql, parameters).stream().map(row -> row.get(0)).toList();
+    }
+
+    private List<String> readColumnNamesFromDriver(String name) throws SQLException {
+        try (PreparedStatement query = connection.prepareStatement("SELECT * FROM " + name + " WHERE 1 = 0")) {
+            ResultSetMetaData columns = query.executeQuery().getMetaData();
+            List<String> names = new ArrayList<>();
+            for (int column = 1; column <= columns.getColumnCount(); column++) {
+                names.add(columns.getColumnName(column));
+            }
+            return names;
+        }
+    }
+
+    /** Returns the query for the sealed list, which has each key with its amount. */
     public Query amounts() throws SQLException {
         return queryOf(listing());
     }
 
-    /** A query for all columns of one transfer's rows. */
+    /** Returns a query for all columns of one transfer's rows. */
     public Query rowsOf(String transferKey) {
-        Query query = queryOf("SELECT *" + ROWS + " AND " + key() + " = ?");
+        Query query = queryOf("SELECT *" + FROM_ROWS + " AND " + key() + " = ?");
         List<Object> parameters = new ArrayList<>(List.of(query.parameters()));
         parameters.add(transferKey);
         return new Query(query.sql(), parameters.toArray());
     }
 
-    /** {@code amounts} may read a copy of the payees and amounts. */
+    /** Computes the seal. The query is {@link #amounts}, or one that reads a copy of its result. */
     public String digest(Query amounts) throws SQLException {
         List<String> lines = new ArrayList<>(List.of(run, amounts.read(connection)));
         if (!also.isEmpty()) {
             String columns = also.stream().map(this::expressionOf).collect(Collectors.joining(", "));
-            lines.add(queryOf("SELECT " + payee + ", " + columns + ROWS).read(connection));
+            lines.add(queryOf("SELECT " + payee + ", " + columns + FROM_ROWS).read(connection));
         }
         return Digests.hash(String.join("\n", lines));
     }
 
-    private boolean makesRowOfNone() throws SQLException {
+    private boolean yieldsRowWithoutInput() throws SQLException {
         if (dialect == Dialect.POSTGRESQL) {
-            ask("SAVEPOINT leasehold_seal");
+            Dialect.query(connection, "SAVEPOINT leasehold_seal");
         }
         try {
-            return !ask("SELECT " + amount + ROWS + " AND 1 = 0").isEmpty();
+            return !select("SELECT " + amount + FROM_ROWS + " AND 1 = 0").isEmpty();
         } catch (SQLException error) {
             if (!UNGROUPED.contains(String.valueOf(error.getSQLState())) && error.getErrorCode() != UNGROUPED_MYSQL) {
                 throw error;
             }
             if (dialect == Dialect.POSTGRESQL) {
-                ask("ROLLBACK TO SAVEPOINT leasehold_seal");
+                Dialect.query(connection, "ROLLBACK TO SAVEPOINT leasehold_seal");
             }
             return true;
         }
     }
 
+    /** Replaces each {@link #FROM_ROWS}, and repeats the period's parameters as often. */
     private Query queryOf(String sql) {
         OutputEntry rows = output.rowsOf(table, dialect);
-        List<Object> parameters = List.of(output.parametersOf(rows, dialect));
-        return new Query(sql.replace(ROWS, "\nFROM " + rows.table() + " WHERE (" + rows.condition() + ")"),
-                Collections.nCopies(sql.split(ROWS, -1).length - 1, parameters).stream().flatMap(List::stream)
-                        .toArray());
+        String[] pieces = sql.split(FROM_ROWS, -1);
+        List<Object> parameters = new ArrayList<>();
+        for (int gap = 1; gap < pieces.length; gap++) {
+            Collections.addAll(parameters, output.parametersOf(rows, dialect));
+        }
+        String from = "\nFROM " + rows.table() + " WHERE (" + rows.condition() + ")";
+        return new Query(String.join(from, pieces), parameters.toArray());
     }
 }

@@ -7,61 +7,60 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import leasehold.internal.job.checks.TableProtectionCheck;
 import leasehold.internal.job.output.TableUsage;
 
 /** What a rehearsal must know of a period's declaration. Tables have no schema, and are in lower case. */
 public final class JobOutline {
     private static final Pattern CHILD = Pattern.compile("(?is)\\S+\\s+REFERENCES\\s.*");
 
-    private final JobSpec declared;
+    private final JobSpec spec;
 
-    public JobOutline(JobSpec declared) {
-        this.declared = declared;
+    public JobOutline(JobSpec spec) {
+        this.spec = spec;
     }
 
-    /** Those of the resources that it reads. */
+    /** Returns the types of the guarded resources that the period reads. */
     public Set<String> types() {
-        return declared.coverage().types().get();
+        return spec.basis().guardTypes().get();
     }
 
-    /** The words of its watched queries. */
+    /** Returns all words of the watched queries. */
     public Set<String> watchedWords() {
-        return declared.coverage().watchedWords();
+        return spec.basis().watchedWords();
     }
 
-    /** The tables that its watched queries read from. */
+    /** Returns the tables that the watched queries read from. */
     public Set<String> watchedTables() {
-        return declared.coverage().watchedTables();
+        return spec.basis().watchedTables();
     }
 
     public Set<String> exempt() {
-        return declared.coverage().exempt().stream().map(TableUsage::bare).collect(Collectors.toSet());
+        return spec.basis().exemptTables();
     }
 
-    /** Whether it reads the output of a job that comes before it. */
+    /** Tells whether the job reads the output of a job that comes before it. */
     public boolean hasEarlierJob() {
-        return declared.after() != null;
+        return spec.hasEarlierJob();
     }
 
-    /** Whether it is no table of Leasehold's or of a framework's. */
-    public static boolean isUsers(String table) {
-        return TableUsage.isUsers(table);
+    /** Tells whether the table belongs neither to Leasehold nor to a framework. */
+    public static boolean isApplicationTable(String table) {
+        return TableUsage.isApplicationTable(table);
     }
 
     public List<String> output() {
-        return declared.output().tables();
+        return spec.output().tables();
     }
 
-    /** Those of the output whose rows belong to the period through a foreign key. */
+    /** Returns the tables of the output whose rows belong to the period through a foreign key. */
     public Set<String> children() {
-        List<String> entries = declared.output().entries();
-        return IntStream.range(0, entries.size()).filter(at -> CHILD.matcher(entries.get(at)).matches())
+        List<String> entries = spec.output().entries();
+        return IntStream.range(0, entries.size()).filter(index -> CHILD.matcher(entries.get(index)).matches())
                 .mapToObj(output()::get).collect(Collectors.toSet());
     }
 
-    /** Throws if the database has no guards. */
+    /** Returns the tables that the guard of that type protects. Throws if the database has no guards. */
     public static Set<String> findGuarded(Connection connection, String type) throws SQLException {
-        return TableProtectionCheck.findGuarded(connection, Set.of(type));
+        return BasisSpec.findGuarded(connection, Set.of(type));
     }
 }

@@ -1,57 +1,96 @@
 package leasehold.internal.job.spec;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
-import java.util.List;
 import java.util.function.BooleanSupplier;
-import java.util.function.Supplier;
 import leasehold.internal.basis.FastDigest;
 import leasehold.internal.job.calendar.PeriodSpan;
-import leasehold.internal.job.checks.TableProtectionCheck;
 import leasehold.internal.job.output.Output;
+import leasehold.internal.job.seal.SealColumns;
 
 /**
- * What a job says about one of its periods, apart from its basis and its steps.
+ * What a job declares for one of its periods. The steps are missing, because the code names them as it goes.
  *
- * @param hasColumnZone whether the period's bounds are in a zone that the job has named for its columns
- * @param delay how long after its end it is due
- * @param version 0 if it has none
- * @param after the job that must have finished the same period, or null
- * @param ready null if the period is always ready
- * @param watchKeys for each watched query, its key in the plan if only this period has it, and otherwise null
- * @param sealing the columns of its seal, or null
- * @param release null unless it is one
+ * @param version the version of the job's formula, or 0 if it has none
+ * @param release what a release adds to the period, or null for any other job
  */
-public record JobSpec(String kind, PeriodSpan period, boolean hasColumnZone, Duration delay, Output output,
-        boolean allowsEmpty, int version, String after, BooleanSupplier ready, Supplier<List<String>> watchKeys,
-        TableProtectionCheck coverage, JsonNode sealing, ReleaseHooks release) {
+public record JobSpec(String kind, int version, Schedule schedule, BasisSpec basis, Result result,
+        ReleaseHooks release) {
+    /**
+     * When the period may be settled.
+     *
+     * @param hasColumnZone whether the period's bounds are in a zone that the job has named for its columns
+     * @param delay how long after its end the period is due
+     * @param earlierJob the job that must have finished the same period, which is the option {@code after}; or null
+     * @param ready the application's readiness function, or null
+     */
+    public record Schedule(PeriodSpan period, boolean hasColumnZone, Duration delay, String earlierJob,
+            BooleanSupplier ready) {}
+
+    /**
+     * What the period produces.
+     *
+     * @param sealColumns null if the job has no seal
+     */
+    public record Result(Output output, boolean allowsEmpty, SealColumns sealColumns) {}
+
+    public PeriodSpan period() {
+        return schedule.period;
+    }
+
+    public String earlierJob() {
+        return schedule.earlierJob;
+    }
+
+    public Output output() {
+        return result.output;
+    }
+
     public boolean hasCalendar() {
-        return period.start() != null;
+        return period().start() != null;
     }
 
-    public boolean isEmpty() {
-        return !hasCalendar() && !output.isDeclared() && version == 0 && after == null && ready == null;
+    public boolean hasEarlierJob() {
+        return earlierJob() != null;
     }
 
-    /** Whether it says more than a job of release 0.4.0 could. Others get a report where this one is refused. */
+    public boolean hasSeal() {
+        return result.sealColumns != null;
+    }
+
+    public boolean isRelease() {
+        return release != null;
+    }
+
+    /** Returns the run of the earlier job's period with the same name. */
+    public String earlierRun() {
+        return kind + "/" + earlierJob() + "/" + period().name();
+    }
+
+    /** A job that follows another may have sent money, so it never deletes its output by itself. */
+    public boolean canDeleteOutput() {
+        return output().isDeclared() && !hasEarlierJob();
+    }
+
+    public boolean declaresOnlyBasis() {
+        return !hasCalendar() && !output().isDeclared() && version == 0 && !hasEarlierJob() && schedule.ready == null;
+    }
+
+    /**
+     * Tells whether the job declares more than a job of release 0.4.0 could. Checks that were added since then refuse a
+     * strict job, and only report any other.
+     */
     public boolean isStrict() {
-        return !isEmpty() || allowsEmpty || !coverage.exempt().isEmpty();
+        return !declaresOnlyBasis() || result.allowsEmpty || !basis.exempt().isEmpty();
     }
 
-    /** A period keeps its form. A host that lacks the fast form must start over, so the job must be able to. */
+    /**
+     * A period keeps the form of digest with which it began. A host without the fast form must start such a period
+     * over, so a new period takes it only if the job can always start over.
+     */
     public boolean prefersFastDigests(String storedBasis) {
         if (storedBasis != null) {
             return storedBasis.contains(FastDigest.PREFIX);
         }
-        return output.isDeclared() && after == null && output.kept().isEmpty();
-    }
-
-    /** Whether it has a watched query, and no guarded rows. */
-    public boolean onlyWatches() {
-        return coverage.types().get().isEmpty() && !coverage.watches().get().isEmpty();
-    }
-
-    public String afterRun() {
-        return kind + "/" + after + "/" + period.name();
+        return canDeleteOutput() && output().kept().isEmpty();
     }
 }

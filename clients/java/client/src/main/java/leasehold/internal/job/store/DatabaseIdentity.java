@@ -3,12 +3,16 @@ package leasehold.internal.job.store;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicReference;
 import leasehold.LeaseException;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Link;
 import leasehold.internal.text.Say;
 
-/** Which database a job is in. A dump that is restored over it has the same place, and a copy has another. */
+/**
+ * Names the database that a job is in; messages call that its {@code place}. A dump that is restored over the database
+ * has the same identity, and a copy has another.
+ */
 public final class DatabaseIdentity {
     /** Every client must give the same text. The address tells a clone of the whole server from its original. */
     private static final Map<Dialect, String> QUERIES = Map.of(
@@ -20,18 +24,18 @@ public final class DatabaseIdentity {
 
     private DatabaseIdentity() {}
 
-    /** Null if the server cannot tell. */
-    public static String find(JobStore history) {
-        String[] place = {null};
+    /** Returns null if the server cannot tell. */
+    public static String find(JobStore store) {
+        var identity = new AtomicReference<String>();
         try {
-            history.transact(null, open -> place[0] = history.table().findPlace(open.connection()));
+            store.transactUnleased(connection -> identity.set(store.table().findPlace(connection)));
         } catch (LeaseException error) {
             Link.LOG.warn(Say.PLACE_UNKNOWN.of(error.getMessage()));
         }
-        return place[0];
+        return identity.get();
     }
 
-    public static String of(Connection connection) throws SQLException {
+    static String of(Connection connection) throws SQLException {
         String query = QUERIES.get(Dialect.of(connection));
         return query == null ? null : Dialect.value(connection, query);
     }

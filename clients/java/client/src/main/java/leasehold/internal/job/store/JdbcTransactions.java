@@ -5,15 +5,14 @@ import java.sql.SQLException;
 import javax.sql.DataSource;
 import leasehold.Lease;
 import leasehold.internal.jdbc.ReadOnly;
-import leasehold.internal.job.chunks.ChunkLoop;
 
-/** Each on a connection of its own from the application's pool. */
+/** Runs each transaction on a connection of its own from the application's pool. */
 public record JdbcTransactions(DataSource source) implements Transactions {
     /** Code that never asks for the connection must be writing through another. */
-    private record Lent(Connection connection) implements Open {
+    private record OpenConnection(Connection connection) implements Open {
         @Override
         public boolean hasWrites() {
-            return ChunkLoop.hasLentConnection();
+            return TransactionScope.current().hasLentConnection;
         }
 
         @Override
@@ -26,9 +25,9 @@ public record JdbcTransactions(DataSource source) implements Transactions {
     public void run(Lease lease, Work work, boolean isInTest) throws Exception {
         try (Connection connection = source.getConnection()) {
             if (lease != null) {
-                lease.transaction(connection, same -> work.in(new Lent(connection)));
+                lease.transaction(connection, same -> work.in(new OpenConnection(connection)));
             } else {
-                unchecked(connection, work);
+                runUnleased(connection, work);
             }
         } catch (Exception error) {
             ReadOnly.leave(() -> source, error);
@@ -36,11 +35,11 @@ public record JdbcTransactions(DataSource source) implements Transactions {
         }
     }
 
-    private static void unchecked(Connection connection, Work work) throws Exception {
+    private static void runUnleased(Connection connection, Work work) throws Exception {
         boolean wasAutoCommit = connection.getAutoCommit();
         connection.setAutoCommit(false);
         try {
-            work.in(new Lent(connection));
+            work.in(new OpenConnection(connection));
             connection.commit();
         } catch (Throwable error) {
             try {

@@ -8,7 +8,7 @@ import leasehold.internal.job.spec.JobOutline;
 
 /** What the test kit replaces or observes in a job. */
 public interface JobHooks {
-    /** If so, the database has no guard or gate. */
+    /** Tells whether the test kit is the coordinator. The database then has no guard or gate. */
     default boolean isInProcess() {
         return false;
     }
@@ -23,12 +23,12 @@ public interface JobHooks {
 
     RedoCheck redoCheck();
 
-    /** The time that decides which periods are due. */
-    default Instant now(Clock clients) {
-        return clients.instant();
+    /** Returns the time that decides which periods are due. */
+    default Instant now(Clock clientClock) {
+        return clientClock.instant();
     }
 
-    /** Stands for the guarded rows of a job's run. */
+    /** Returns a text that takes the place of the digest of a run's guarded rows. */
     default String basisOf(JsonNode grant) {
         return "";
     }
@@ -44,7 +44,7 @@ public interface JobHooks {
     /** A chunk of the job's run has committed. */
     default void afterChunk(String run) {}
 
-    /** Whether the thread's transaction is one that a test began, and will roll back. */
+    /** Tells whether the thread's transaction is one that a test began, and will roll back. */
     default boolean isInTestTransaction() {
         return false;
     }

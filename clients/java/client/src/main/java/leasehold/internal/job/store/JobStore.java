@@ -4,7 +4,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicReference;
 import javax.sql.DataSource;
 import leasehold.Lease;
 import leasehold.LeaseException;
@@ -19,42 +19,59 @@ import leasehold.internal.text.Say;
  * What a period has committed, as the database of its output records it. Each write names the fence that it expects, so
  * the database refuses an attempt that has a successor.
  *
- * @param run the label of the period's run
+ * @param run {@code kind/job/period}, or {@code kind/job} for what concerns a job as a whole
  */
-public record JobStore(JobHooks backend, JobTable table, Transactions transactions, String run) {
-    /** The part whose row stands for the whole period. */
+public record JobStore(JobHooks hooks, JobTable table, Transactions transactions, String run) {
+    /** The row with this key in the column {@code part} stands for the whole period. */
     public static final String PERIOD = "";
 
-    /** That of another run in the same database. */
-    public JobStore of(String other) {
-        return new JobStore(backend, table, transactions, other);
+    public interface Statements {
+        void run(Connection connection) throws SQLException;
     }
 
-    /** The row that has what this period's releases have noted. */
+    public interface Reading<T> {
+        T read(Connection connection) throws SQLException;
+    }
+
+    /** Returns the store of another run in the same database. */
+    public JobStore ofRun(String other) {
+        return new JobStore(hooks, table, transactions, other);
+    }
+
+    /** Returns the store of one of this job's periods. */
+    public JobStore ofPeriod(String period) {
+        return ofRun(run + "/" + period);
+    }
+
+    /** Returns the store whose only row has this period's {@link ReleaseNote}. */
     public JobStore ofReleaseNote() {
-        return of(releaseNoteOf(run));
+        return ofRun(run.replaceFirst("/", "/~released/"));
     }
 
-    public static String releaseNoteOf(String run) {
-        return run.replaceFirst("/", "/~released/");
+    /** Returns a store for transactions in another database, such as the one with the guards. */
+    public JobStore inDatabase(DataSource database) {
+        return new JobStore(hooks, table, new JdbcTransactions(database), run);
     }
 
-    /** For transactions in another database, such as that of the guards. */
-    public JobStore in(DataSource database) {
-        return new JobStore(backend, table, new JdbcTransactions(database), run);
-    }
-
-    /** As {@code kind/job}. */
+    /** Returns the run's {@code kind/job}. */
     public String job() {
         return String.join("/", List.of(run.split("/")).subList(0, 2));
     }
 
-    /** One transaction, which the lease checks unless it is null. A checked exception is wrapped. */
+    public String kind() {
+        return run.split("/")[0];
+    }
+
+    public String periodName() {
+        return run.split("/", 3)[2];
+    }
+
+    /** Runs one transaction, whose commit the lease checks unless it is null. A checked exception is wrapped. */
     public void transact(Lease lease, Transactions.Work work) {
         var scope = lease == null ? null : new LeaseScope(lease);
         boolean hasCommitted = false;
         try (scope) {
-            transactions.run(lease, work, backend.isInTestTransaction());
+            transactions.run(lease, work, hooks.isInTestTransaction());
             hasCommitted = true;
         } catch (Exception error) {
             SQLException refusal = error instanceof LeaseException ? null : Attempt.refusalIn(error);
@@ -74,18 +91,34 @@ public record JobStore(JobHooks backend, JobTable table, Transactions transactio
         }
     }
 
-    public Map<String, JobRow> read() {
-        Map<String, JobRow> rows = new TreeMap<>();
-        transact(null, open -> rows.putAll(table.read(open.connection(), run)));
-        return rows;
+    /** Runs one transaction that needs no lease. */
+    public void transactUnleased(Statements statements) {
+        transact(null, transaction -> statements.run(transaction.connection()));
     }
 
-    /** Null if there is none. */
+    /** Runs one transaction that needs no lease, and returns its result. */
+    public <T> T query(Reading<T> reading) {
+        var result = new AtomicReference<T>();
+        transactUnleased(connection -> result.set(reading.read(connection)));
+        return result.get();
+    }
+
+    /** Returns all rows of the run, by part. */
+    public Map<String, JobRow> read() {
+        return query(connection -> table.read(connection, run));
+    }
+
+    /** Returns the period's own row, or null if it has none. */
     public JobRow readPeriod() {
         return read().get(PERIOD);
     }
 
-    /** Null if the table did not exist. */
+    /** Returns the period's own row as an open transaction sees it, or null. */
+    public JobRow readPeriod(Connection connection) throws SQLException {
+        return table.readPeriods(connection, List.of(run)).get(run);
+    }
+
+    /** Returns all rows of the run. If leasehold_job is missing, it creates the table and returns null. */
     public Map<String, JobRow> readOrCreate() {
         try {
             return read();
@@ -99,42 +132,46 @@ public record JobStore(JobHooks backend, JobTable table, Transactions transactio
         return rows.isEmpty() ? null : rows;
     }
 
-    /** Returns whether it was missing. */
+    /** Creates the table unless it exists, and returns whether it was missing. */
     public boolean createTable(String name, String columns) {
-        Runnable probe = () -> transact(null,
-                open -> Dialect.query(open.connection(), "SELECT 1 FROM " + name + " LIMIT 0"));
         try {
-            probe.run();
+            requireTable(name);
             return false;
         } catch (LeaseException error) {
             if (!JobTable.isMissing(error.getCause())) {
                 throw error;
             }
         }
-        var statement = new StringBuilder();
+        var statement = new AtomicReference<>("");
         Throwable refusal = null;
         try {
-            transact(null, open -> Dialect.query(open.connection(),
-                    statement.append(JobTable.definition(name, columns, Dialect.of(open.connection()))).toString()));
-        } catch (LeaseException error) { // another host may have been faster
+            transactUnleased(connection -> {
+                statement.set(JobTable.definition(name, columns, Dialect.of(connection)));
+                Dialect.query(connection, statement.get());
+            });
+        } catch (LeaseException error) { // Another host may have been faster.
             Link.LOG.debug("{}", error.getMessage());
             refusal = error.getCause();
         }
         try {
-            probe.run();
+            requireTable(name);
             return true;
         } catch (LeaseException error) {
-            throw new LeaseException(run + " cannot use the table " + name + ": "
-                    + (refusal != null ? refusal : error.getCause()).getMessage()
+            Throwable cause = refusal != null ? refusal : error.getCause();
+            throw new LeaseException(run + " cannot use the table " + name + ": " + cause.getMessage()
                     + ". Run 'leasectl apply', or create the table and grant SELECT, INSERT, UPDATE and DELETE on it: "
-                    + statement, error.getCause());
+                    + statement.get(), error.getCause());
         }
     }
 
-    /** Null unless the period has finished. */
+    private void requireTable(String name) {
+        transactUnleased(connection -> Dialect.query(connection, "SELECT 1 FROM " + name + " LIMIT 0"));
+    }
+
+    /** Returns the plan of one of this job's periods, or null unless that period has finished. */
     public Plan readFinishedPlan(String period) {
         try {
-            JobRow row = of(run + "/" + period).readPeriod();
+            JobRow row = ofPeriod(period).readPeriod();
             return row != null && row.is(RowState.Period.FINISHED) ? Plan.of(row) : null;
         } catch (LeaseException error) {
             if (!JobTable.isMissing(error.getCause())) {
@@ -144,24 +181,24 @@ public record JobStore(JobHooks backend, JobTable table, Transactions transactio
         }
     }
 
+    /** Tells whether a restore has replaced every table but leasehold_job since the period's last attempt. */
     public boolean isLeftOver() {
-        boolean[] isLeftOver = {false};
-        transact(null, open -> isLeftOver[0] = table.isLeftOver(open.connection(), run));
-        return isLeftOver[0];
+        return query(connection -> table.isLeftOver(connection, run));
     }
 
     /** Writes the period's row unless another host has changed it from {@code last}, which is null for no row. */
     public void writeUnleased(JobRow last, JobRow next) {
         try {
-            transact(null, open -> {
+            transactUnleased(connection -> {
                 if (last == null) {
-                    table.insert(open.connection(), run, PERIOD, next);
+                    table.insert(connection, run, PERIOD, next);
                 } else {
-                    table.replace(open.connection(), run, PERIOD, last, next);
+                    table.replace(connection, run, PERIOD, last, next);
                 }
             });
         } catch (LeaseException error) {
-            if (last != null || readPeriod() == null) {
+            boolean wasInsertedByOther = last == null && readPeriod() != null;
+            if (!wasInsertedByOther) {
                 throw error;
             }
         }
@@ -173,57 +210,68 @@ public record JobStore(JobHooks backend, JobTable table, Transactions transactio
         writeUnleased(period, period == null ? JobRow.of(0, 0, state) : period.next(state));
     }
 
-    /** Afterwards no earlier attempt can commit a chunk. It waits for those that are committing one. */
+    /**
+     * Gives all rows this fence, and returns them. Afterwards no earlier attempt can commit a chunk. It waits for the
+     * chunks that are committing.
+     */
     public Map<String, JobRow> takeOver(long fence) {
         boolean isNew = !read().containsKey(PERIOD);
-        transact(null, open -> {
+        transactUnleased(connection -> {
             if (isNew) {
-                table.insert(open.connection(), run, PERIOD, JobRow.of(fence, 0, RowState.Period.WORKING));
-            } else if (!table.raiseFence(open.connection(), run, PERIOD, fence)) {
-                throw lost(fence);
+                table.insert(connection, run, PERIOD, JobRow.of(fence, 0, RowState.Period.WORKING));
+            } else if (!table.raiseFence(connection, run, PERIOD, fence)) {
+                throw takenOverError(fence);
             }
-            table.noteTables(open.connection(), run);
+            table.noteTables(connection, run);
         });
         Map<String, JobRow> rows = read();
-        transact(null, open -> {
-            for (String part : rows.keySet()) { // by key, because a range would wait for a paused holder's open chunk
-                table.raiseFence(open.connection(), run, part, fence);
+        transactUnleased(connection -> {
+            // Each row is updated by its key, because a range would wait for a paused holder's open chunk.
+            for (String part : rows.keySet()) {
+                table.raiseFence(connection, run, part, fence);
             }
         });
         Map<String, JobRow> taken = read();
         if (!taken.containsKey(PERIOD) || taken.values().stream().anyMatch(row -> row.fence() != fence)) {
-            throw lost(fence);
+            throw takenOverError(fence);
         }
         return taken;
     }
 
-    /** Returns the row. Refused if the period has a higher fence. */
+    /** Inserts a part's row, and returns it. Throws if a later attempt has taken the period over. */
     public JobRow add(Connection connection, String part, JobRow row) throws SQLException {
         if (!table.lock(connection, run, PERIOD, row.fence())) {
-            throw lost(row.fence());
+            throw takenOverError(row.fence());
         }
         table.insert(connection, run, part, row);
         return row;
     }
 
-    /** Returns {@code next}. Refused unless the row is still {@code last}. */
+    /** Replaces a row, and returns {@code next}. Throws unless the row is still {@code last}. */
     public JobRow replace(Connection connection, String part, JobRow last, JobRow next) throws SQLException {
         if (!table.replace(connection, run, part, last, next)) {
-            throw lost(last.fence());
+            throw takenOverError(last.fence());
         }
         return next;
     }
 
-    /** Whether the period is complete. Under any fence, because the coordinator has finished the run. */
+    /**
+     * Records that the coordinator has finished the run, under whatever fence. Returns false, and changes nothing, if
+     * the record does not show the period as complete or finished.
+     */
     public boolean markFinished() {
         JobRow period = readPeriod();
-        if (period != null && period.is(RowState.Period.COMPLETE)) {
-            writeUnleased(period, period.next(RowState.Period.FINISHED));
+        if (period == null) {
+            return false;
         }
-        return period != null && (period.is(RowState.Period.COMPLETE) || period.is(RowState.Period.FINISHED));
+        if (period.is(RowState.Period.COMPLETE)) {
+            writeUnleased(period, period.next(RowState.Period.FINISHED));
+            return true;
+        }
+        return period.is(RowState.Period.FINISHED);
     }
 
-    public LeaseLostException lost(long fence) {
+    public LeaseLostException takenOverError(long fence) {
         return new LeaseLostException(Say.RECORD_TAKEN_OVER.of(run, fence, JobTable.NAME), null);
     }
 }

@@ -17,7 +17,10 @@ public class JobTable {
     static final String COLUMNS = "run varchar(300), part varchar(160), fence bigint NOT NULL, "
             + "commits bigint NOT NULL, state varchar(10) NOT NULL, last_position text, basis text, fences %stext, "
             + "own_table bigint, newest_table bigint, PRIMARY KEY (run, part)";
-    /** Numbers that grow with each table that is created: this one's, the application's lowest, and the highest. */
+    /**
+     * A table's age is a number that grows with each table that is created. This query gives the age of leasehold_job,
+     * the lowest among the application's tables, and the highest of all.
+     */
     private static final String AGES = "SELECT MAX(CASE WHEN name = 'leasehold_job' THEN age END) AS own, "
             + "MIN(CASE WHEN LEFT(name, 10) <> 'leasehold_' THEN age END) AS oldest, MAX(age) AS newest FROM (%s) t";
     private static final Map<Dialect, String> TABLES = Map.of(
@@ -28,69 +31,73 @@ public class JobTable {
     private static final String VALUES = "fence, commits, state, last_position, basis, fences";
     private static final String STATE = "fence, commits, state, NULL, NULL, NULL";
     private static final String WHERE = " WHERE run = ? AND part = ?";
+    private static final String IS_LEFT_OVER = " AND own_table = a.own AND newest_table < a.oldest";
     private static final Set<String> MISSING = Set.of("42P01", "42501", "42S02", "42S04");
     private static final int MYSQL_DENIED = 1142;
 
-    /** By part. */
+    /** Returns the rows of a run, by part. */
     public Map<String, JobRow> read(Connection connection, String run) throws SQLException {
         return select(connection, "part, " + VALUES, "run = ?", run);
     }
 
-    /** The rows of these periods, by run. */
+    /** Returns the own rows of these periods, by run. */
     public Map<String, JobRow> readPeriods(Connection connection, List<String> runs) throws SQLException {
         String marks = String.join(", ", Collections.nCopies(runs.size(), "?"));
         return select(connection, "run, " + VALUES, "part = '' AND run IN (" + marks + ")", runs.toArray());
     }
 
-    /** The rows of the periods whose runs have the prefix, by the rest of the name. Only their states are read. */
+    /** Returns the periods whose runs have the prefix, by the rest of the name. The text columns are not read. */
     public Map<String, JobRow> readStates(Connection connection, String prefix) throws SQLException {
         return withoutPrefix(prefix,
                 select(connection, "run, " + STATE, "part = '' AND run LIKE ? ESCAPE '!'", patternOf(prefix)));
     }
 
-    /** The same for those that have finished, with their fences and bases. */
+    /** Returns the finished periods whose runs have the prefix, by the rest of the name. Their plans are not read. */
     public Map<String, JobRow> readFinished(Connection connection, String prefix) throws SQLException {
         return withoutPrefix(prefix, select(connection, "run, fence, commits, state, NULL, basis, NULL",
                 "part = '' AND state = 'finished' AND run LIKE ? ESCAPE '!'", patternOf(prefix)));
     }
 
-    /** The row of each job that has a calendar, by {@code kind/job}. */
+    /** Returns the row of each job that has a calendar, by {@code kind/job}. */
     public Map<String, JobRow> readCalendars(Connection connection) throws SQLException {
         return select(connection, "run, " + VALUES, "part = '' AND state = 'calendar'");
     }
 
-    /** Of all runs. */
+    /** Returns the highest fence of any run, or 0. */
     public long readHighestFence(Connection connection) throws SQLException {
         return Long.parseLong(Dialect.query(connection, "SELECT COALESCE(MAX(fence), 0) FROM " + NAME).get(0).get(0));
     }
 
     public void insert(Connection connection, String run, String part, JobRow row) throws SQLException {
-        change(connection, "INSERT INTO " + NAME + " (run, part, fence, commits, state, last_position, basis) "
-                + "VALUES (?, ?, ?, ?, ?, ?, ?)", run, part, row.fence(), row.commits(), row.state(), row.position(),
-                row.basis());
+        String sql = "INSERT INTO " + NAME + " (run, part, fence, commits, state, last_position, basis) "
+                + "VALUES (?, ?, ?, ?, ?, ?, ?)";
+        changeOneRow(connection, sql, run, part, row.fence(), row.commits(), row.state(), row.position(), row.basis());
     }
 
-    /** False unless the row still has the fence and the number of commits of {@code last}. */
-    public boolean replace(Connection connection, String run, String part, JobRow last, JobRow next) throws SQLException {
-        return change(connection, "UPDATE " + NAME + " SET commits = ?, state = ?, last_position = ?, basis = ?, "
-                + "fences = ?" + WHERE + " AND fence = ? AND commits = ?", next.commits(), next.state(),
-                next.position(), next.basis(), next.fences(), run, part, last.fence(), last.commits());
+    /** Returns false unless the row still has the fence and the number of commits of {@code last}. */
+    public boolean replace(Connection connection, String run, String part, JobRow last, JobRow next)
+            throws SQLException {
+        String sql = "UPDATE " + NAME + " SET commits = ?, state = ?, last_position = ?, basis = ?, fences = ?"
+                + WHERE + " AND fence = ? AND commits = ?";
+        return changeOneRow(connection, sql,
+                next.commits(), next.state(), next.position(), next.basis(), next.fences(),
+                run, part, last.fence(), last.commits());
     }
 
-    /** False unless the row has the fence. */
+    /** Locks the row until the commit. Returns false unless it has the fence. */
     public boolean lock(Connection connection, String run, String part, long fence) throws SQLException {
         return Dialect.value(connection, "SELECT 1 FROM " + NAME + WHERE + " AND fence = ? FOR UPDATE", run, part,
                 fence) != null;
     }
 
-    /** False unless the row has a lower fence. */
+    /** Returns false unless the row had a lower fence. */
     public boolean raiseFence(Connection connection, String run, String part, long fence) throws SQLException {
-        return change(connection, "UPDATE " + NAME + " SET fence = ?" + WHERE + " AND fence < ?", fence, run, part,
-                fence);
+        String sql = "UPDATE " + NAME + " SET fence = ?" + WHERE + " AND fence < ?";
+        return changeOneRow(connection, sql, fence, run, part, fence);
     }
 
     public boolean delete(Connection connection, String run, String part) throws SQLException {
-        return change(connection, "DELETE FROM " + NAME + WHERE, run, part);
+        return changeOneRow(connection, "DELETE FROM " + NAME + WHERE, run, part);
     }
 
     /** Notes in the period's row which tables exist, for {@link #isLeftOver}. */
@@ -99,28 +106,37 @@ public class JobTable {
         if (tables != null) {
             List<String> ages = Dialect.query(connection, AGES.formatted(tables)).get(0);
             if (ages.get(0) != null) {
-                change(connection, "UPDATE " + NAME + " SET own_table = ?, newest_table = ?" + WHERE,
+                changeOneRow(connection, "UPDATE " + NAME + " SET own_table = ?, newest_table = ?" + WHERE,
                         Long.valueOf(ages.get(0)), Long.valueOf(ages.get(2)), run, JobStore.PERIOD);
             }
         }
     }
 
-    /** A dump that is older than this table replaces all the others, and leaves this one ahead of the output. */
+    /**
+     * Tells whether all other tables were replaced after the period's last attempt. Restoring a dump that is older than
+     * this table does that, and leaves the record ahead of the output.
+     */
     public boolean isLeftOver(Connection connection, String run) throws SQLException {
         String tables = TABLES.get(Dialect.of(connection));
-        return tables != null && Dialect.value(connection, "SELECT 1 FROM " + NAME + ", (" + AGES.formatted(tables)
-                + ") a" + WHERE + " AND own_table = a.own AND newest_table < a.oldest", run, JobStore.PERIOD) != null;
+        if (tables == null) {
+            return false;
+        }
+        String query = "SELECT 1 FROM " + NAME + ", (" + AGES.formatted(tables) + ") a" + WHERE + IS_LEFT_OVER;
+        return Dialect.value(connection, query, run, JobStore.PERIOD) != null;
     }
 
-    /** The same for the periods whose runs have the prefix. Returns the rest of their names. */
+    /** Finds the periods that are left over among the runs with the prefix, and returns the rest of their names. */
     public Set<String> findLeftovers(Connection connection, String prefix) throws SQLException {
         String tables = TABLES.get(Dialect.of(connection));
-        return tables == null ? Set.of() : withoutPrefix(prefix, rowsOf(Dialect.query(connection, "SELECT run, "
-                + STATE + " FROM " + NAME + ", (" + AGES.formatted(tables) + ") a WHERE part = '' AND run LIKE ? "
-                + "ESCAPE '!' AND own_table = a.own AND newest_table < a.oldest", patternOf(prefix)))).keySet();
+        if (tables == null) {
+            return Set.of();
+        }
+        String query = "SELECT run, " + STATE + " FROM " + NAME + ", (" + AGES.formatted(tables) + ") a "
+                + "WHERE part = '' AND run LIKE ? ESCAPE '!'" + IS_LEFT_OVER;
+        return withoutPrefix(prefix, rowsOf(Dialect.query(connection, query, patternOf(prefix)))).keySet();
     }
 
-    /** Which database has the table, or null. */
+    /** Returns the {@link DatabaseIdentity} of the table's database, or null. */
     public String findPlace(Connection connection) throws SQLException {
         return DatabaseIdentity.of(connection);
     }
@@ -132,19 +148,20 @@ public class JobTable {
         return definition(NAME, COLUMNS, dialect);
     }
 
-    /** %s in the columns marks a text that may be long. */
+    /** Returns the statement that creates a table. In the columns, %s marks a text that may be long. */
     public static String definition(String name, String columns, Dialect dialect) {
         boolean isMysql = dialect == Dialect.MYSQL;
         return "CREATE TABLE IF NOT EXISTS " + name + " (" + columns.formatted(isMysql ? "medium" : "") + ")"
                 + (isMysql ? " ENGINE = InnoDB COLLATE = utf8mb4_bin" : "");
     }
 
+    /** Tells whether the error says that a table does not exist, or is hidden from this login. */
     public static boolean isMissing(Throwable error) {
         return error instanceof SQLException sql
                 && (MISSING.contains(String.valueOf(sql.getSQLState())) || sql.getErrorCode() == MYSQL_DENIED);
     }
 
-    /** Also leaves out what LIKE has matched only by the column's collation. */
+    /** Removes the prefix from each run, and leaves out what LIKE has matched only by the column's collation. */
     protected static Map<String, JobRow> withoutPrefix(String prefix, Map<String, JobRow> byRun) {
         Map<String, JobRow> rows = new TreeMap<>();
         byRun.keySet().stream().filter(run -> run.startsWith(prefix))
@@ -161,7 +178,7 @@ public class JobTable {
         return rowsOf(Dialect.query(connection, "SELECT " + columns + " FROM " + NAME + " WHERE " + condition, values));
     }
 
-    /** By their first column. */
+    /** Returns the rows by the value of their first column. */
     private static Map<String, JobRow> rowsOf(List<List<String>> found) {
         Map<String, JobRow> rows = new TreeMap<>();
         for (List<String> row : found) {
@@ -171,7 +188,8 @@ public class JobTable {
         return rows;
     }
 
-    private static boolean change(Connection connection, String sql, Object... values) throws SQLException {
+    /** Runs a statement that does not count as the application's write. Returns whether it has changed one row. */
+    public static boolean changeOneRow(Connection connection, String sql, Object... values) throws SQLException {
         return Interceptor.exempt(() -> {
             try (PreparedStatement statement = connection.prepareStatement(sql)) {
                 Dialect.bind(statement, values);

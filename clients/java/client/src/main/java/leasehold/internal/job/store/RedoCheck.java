@@ -3,9 +3,10 @@ package leasehold.internal.job.store;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
+import leasehold.internal.text.Reason;
 
 /** What a sealed job asks about the money that its period has sent already. */
 public interface RedoCheck {
-    /** The doubts about the plan's seal. There are none unless another seal of the period has been released. */
-    List<String> findDoubts(Connection connection, JobStore period, Plan plan) throws SQLException;
+    /** Returns the doubts about the plan's seal. There are none unless another seal of the period has been released. */
+    List<Reason> findDoubts(Connection connection, JobStore period, Plan plan) throws SQLException;
 }

@@ -4,17 +4,17 @@ package leasehold.internal.job.store;
 public interface RowState {
     String stored();
 
-    /** That of the row in which a calendar job keeps what concerns all of its periods. */
+    /** This is the state of the row in which a calendar job keeps what concerns all of its periods. */
     RowState CALENDAR = () -> "calendar";
 
-    public enum Period implements RowState {
+    enum Period implements RowState {
         WORKING("working"),
-        /** Its output cannot be continued, even if the basis is changed back. */
+        /** The period's output cannot be continued, even if the basis is changed back. */
         MUST_START_OVER("mixed"),
         /** All work is committed and checked, but the coordinator may not know. */
         COMPLETE("complete"),
         FINISHED("finished"),
-        /** An operator has declared it paid elsewhere, or abandoned. */
+        /** An operator has declared the period paid elsewhere, or abandoned. */
         CLOSED("closed");
 
         private final String stored;
@@ -29,15 +29,15 @@ public interface RowState {
         }
     }
 
-    public enum Part implements RowState {
+    enum Part implements RowState {
         WORKING("working"),
-        /** Its output commits apart from its position. */
+        /** The part's output commits apart from its position. */
         WROTE_APART("loose"),
         /** A chunk committed a part of its work, and then failed. */
         TORN("torn"),
-        /** It ended, but its last chunk could not compare all of the basis: in another process, or on MySQL. */
+        /** The part has ended, but its last chunk could not compare the whole basis, as in another process. */
         ENDED("ended"),
-        /** It ended, and its last chunk compared the basis. */
+        /** The part has ended, and its last chunk has compared the basis. */
         DONE("done");
 
         private final String stored;

@@ -5,22 +5,23 @@ import leasehold.Lease;
 
 /** Begins and ends a job's transactions, in the database of its output. Thread-safe. */
 public interface Transactions {
-    public interface Open {
+    /** A transaction that has begun. */
+    interface Open {
         Connection connection();
 
         /** Sends what the framework has buffered. Throws if the transaction can no longer commit. */
         default void flush() {}
 
-        /** Whether the user's code has written in it. True where that is unknown. */
+        /** Tells whether the application's code has written in this transaction. It is true where that is unknown. */
         boolean hasWrites();
 
-        /** Whether the client would see it if the user's code wrote in another transaction. */
+        /** Tells whether the client would see it if the application's code wrote in another transaction. */
         default boolean seesOthers() {
             return true;
         }
     }
 
-    public interface Work {
+    interface Work {
         void in(Open transaction) throws Exception;
     }
 

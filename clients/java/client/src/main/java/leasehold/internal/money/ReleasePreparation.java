@@ -1,0 +1,101 @@
+package leasehold.internal.money;
+
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import leasehold.LeaseException;
+import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.jdbc.OutboxTable;
+import leasehold.internal.job.EarlyFailureReporter;
+import leasehold.internal.job.store.JobRow;
+import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.Plan;
+import leasehold.internal.job.store.RowState;
+import leasehold.internal.text.Say;
+
+/** What each call of a release does before it turns to a period. It needs no lease. */
+public final class ReleasePreparation {
+    private static final String DUE_TABLE = "leasehold_due";
+
+    private final Release release;
+    private final JobStore store;
+
+    public ReleasePreparation(Release release) {
+        this.release = release;
+        store = release.releaseJob();
+    }
+
+    public void run(EarlyFailureReporter failures) {
+        requireOutbox(failures);
+        createTables();
+        if (store.readOrCreate() != null) {
+            reopenRedonePeriods();
+        }
+    }
+
+    /** Throws in a copy of the database, whose outbox is held. The coordinator must not hear from such a copy. */
+    private void requireOutbox(EarlyFailureReporter failures) {
+        OutboxTable outbox = store.hooks().outboxTable();
+        try {
+            store.transactUnleased(connection -> outbox.lockSent(connection, release.transferKind(), List.of()));
+        } catch (LeaseException error) {
+            if (Dialect.isDenied(error.getCause())) {
+                throw Say.OUTBOX_DENIED.reason(store.run(), error.getMessage()).toException(error);
+            }
+            if (error.getCause() instanceof SQLException cause && OutboxTable.HELD.equals(cause.getSQLState())) {
+                failures.endPreparation();
+                throw Say.OUTBOX_HELD.reason(store.run(), release.transferKind()).toException(error);
+            }
+            throw error;
+        }
+    }
+
+    /** If the login may not create them, one error has all the statements, so that a DBA is asked only once. */
+    private void createTables() {
+        Map<String, String> definitions = release.tables().definitions();
+        List<LeaseException> refusals = new ArrayList<>();
+        for (String name : List.of(DUE_TABLE, "leasehold_transfer", "leasehold_return")) {
+            if (!definitions.containsKey(name)) {
+                continue; // The test kit needs no tables.
+            }
+            try {
+                boolean wasMissing = store.createTable(name, definitions.get(name));
+                if (!wasMissing && !name.equals(DUE_TABLE)) {
+                    break; // Only leasectl apply adds to the tables of an older release.
+                }
+            } catch (LeaseException refusal) {
+                refusals.add(refusal);
+            }
+        }
+        if (!refusals.isEmpty()) {
+            String message = refusals.stream().map(Throwable::getMessage).collect(Collectors.joining("; "));
+            throw new LeaseException(message, refusals.get(0).getCause());
+        }
+    }
+
+    /** Makes a released period owed again if the sealed job has finished it anew. */
+    private void reopenRedonePeriods() {
+        Map<String, JobRow> released = new LinkedHashMap<>();
+        Map<String, JobRow> sealed = new LinkedHashMap<>();
+        store.transactUnleased(connection -> {
+            released.putAll(store.table().readFinished(connection, store.run() + "/"));
+            sealed.putAll(store.table().readFinished(connection, release.sealedJob().run() + "/"));
+        });
+        released.forEach((period, row) -> {
+            if (sealed.containsKey(period) && !Release.isBasedOn(row, sealed.get(period))) {
+                reopen(store.ofPeriod(period), row.fence());
+            }
+        });
+    }
+
+    /** Leaves the period alone if earlier code has sent it, or if another host has reopened it meanwhile. */
+    private static void reopen(JobStore period, long seenFence) {
+        JobRow row = period.readPeriod();
+        if (Plan.of(row).isRelease() && row.is(RowState.Period.FINISHED) && row.fence() == seenFence) {
+            period.writeUnleased(row, row.next(RowState.Period.MUST_START_OVER));
+        }
+    }
+}

@@ -1,0 +1,33 @@
+package leasehold.internal.money;
+
+import java.util.function.Consumer;
+import javax.sql.DataSource;
+import leasehold.Sender;
+
+/** What the application has declared in a {@link Sender}, which changes only a copy that it has not yet published. */
+public final class SenderOptions implements Cloneable {
+    public Sender.BankCall send;
+    /** The lookup is null if the bank has none. */
+    public Sender.DatedLookup find;
+    public Sender.Hold hold = (connection, transfer) -> null;
+    public Sender.Recorder recorder = (connection, transfer, receipt) -> { };
+    public Sender.ReturnRecorder returned = (connection, transfer, reason) -> { };
+    /** The bank remembers a key for this many seconds. It is 0 if that is unknown. */
+    public long keysLastS;
+    /** The seal must have this column as its payee, unless it is null. */
+    public String payee;
+    public DataSource database;
+    /** If this is set, the Sender takes the database that the sealed job declares. */
+    public boolean followsJob;
+
+    /** Returns a changed copy. */
+    public SenderOptions with(Consumer<SenderOptions> change) {
+        try {
+            SenderOptions copy = (SenderOptions) super.clone();
+            change.accept(copy);
+            return copy;
+        } catch (CloneNotSupportedException impossible) {
+            throw new AssertionError(impossible);
+        }
+    }
+}

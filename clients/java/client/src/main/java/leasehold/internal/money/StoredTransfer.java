@@ -1,0 +1,27 @@
+package leasehold.internal.money;
+
+import java.math.BigDecimal;
+import java.util.Objects;
+import leasehold.internal.money.TransferState.Bank;
+
+/**
+ * What the application's database has of one transfer.
+ *
+ * @param due the released amount, or null if the seal has not been released
+ * @param row the transfer's record, or null if it has none
+ * @param hasNotices whether leasehold_return has a row for it
+ * @param hasOldSchema whether leasehold_transfer has only the columns of release 0.6.0
+ */
+public record StoredTransfer(String due, TransferRow row, boolean hasNotices, boolean hasOldSchema) {
+    boolean isAnythingDue() {
+        return due != null && !TransferNames.isZero(due);
+    }
+
+    /** Tells whether the bank may have paid another amount than is due now. */
+    boolean mayBePaidWrongly() {
+        if (row == null || row.state().bank == Bank.NO) {
+            return false;
+        }
+        return new BigDecimal(Objects.toString(due, "0")).compareTo(new BigDecimal(row.amount())) != 0;
+    }
+}

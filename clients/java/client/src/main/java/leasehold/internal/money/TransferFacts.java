@@ -1,0 +1,15 @@
+package leasehold.internal.money;
+
+import java.util.List;
+
+/**
+ * What an attempt knows about a transfer, apart from the transfer's record.
+ *
+ * @param due the released amount; null if the period is closed, or is being redone and has not been released again
+ * @param currency null if the seal names none
+ * @param isInOutbox whether the outbox of this database has sent the transfer's item
+ * @param notices the notices that payments of this transfer have come back
+ * @param paidInOtherCurrency what the payee may have got in another currency and is no longer due, or null
+ */
+record TransferFacts(String due, String currency, boolean isInOutbox, List<ReturnNotice> notices,
+        String paidInOtherCurrency, CoordinatorRecord coordinator) {}
