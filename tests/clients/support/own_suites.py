@@ -22,4 +22,4 @@ def run_java(*selection, environment=None):
     """Without Maven, whose start takes longer than the tests. Each name is a class, or CLASS#METHOD."""
     classes = [f"leasehold.{name}" for name in selection or sorted(one.stem for one in JAVA_TESTS.glob("*Test.java"))]
     environment = {"JAVA_TOOL_OPTIONS": f"-Dleasehold.root={ROOT}"} | (environment or {})
-    return run_junit(sorted(JAVA_TESTS.glob("*.java")), starter() + kit() + libraries(3), classes, environment)
+    return run_junit(sorted(JAVA_TESTS.rglob("*.java")), starter() + kit() + libraries(3), classes, environment)

@@ -2,6 +2,9 @@ package leasehold;
 
 import static leasehold.Payroll.JUNE;
 import static leasehold.Payroll.KIND;
+import static leasehold.Payroll.NAME;
+import static leasehold.Refusals.assertFinding;
+import static leasehold.Refusals.assertRefused;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -11,11 +14,9 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.function.Executable;
 
 /** The invariants of jobs in RELIABILITY.md. test_jobs.py has the same for Python. */
 class JobsTest {
-    private static final String NAME = "pay/" + JUNE;
 
     private final Payroll payroll = new Payroll();
 
@@ -24,23 +25,13 @@ class JobsTest {
         payroll.close();
     }
 
-    private void assertFinishes(JobCall call, String amounts) {
-        assertEquals(JobOutcome.FINISHED, call.execute(payroll::pay));
-        assertEquals(amounts, payroll.paid(JUNE));
-    }
-
-    private static void assertRefused(String words, Executable call) {
-        String message = assertThrows(RuntimeException.class, call).getMessage();
-        assertTrue(message.contains(words), message);
-    }
-
     @Test
     void aChunkCommitsTogetherWithItsPosition() {
         assertRefused("that it began at", () -> payroll.job().execute(job -> job.inChunks(0,
                 position -> Math.min(1, payroll.payNext(job.connection(), JUNE, position)))));
         assertEquals("1", payroll.paid(JUNE));
         payroll.crashAt(2, payroll.job());
-        assertFinishes(payroll.job(), "1 2 3");
+        payroll.assertFinishes(payroll.job(), "1 2 3");
         assertEquals(JobOutcome.ALREADY_FINISHED, payroll.job().execute(payroll::pay));
         assertEquals(List.of(2, 3), payroll.positions);
     }
@@ -56,7 +47,7 @@ class JobsTest {
     void aPeriodStartsOverAfterAChangeOfItsBasis() {
         payroll.crashAt(2, payroll.job().watch("SELECT * FROM earning"));
         payroll.earn("ann 10; bo 20; cy 30");
-        assertFinishes(payroll.job().watch("SELECT * FROM earning"), "10 20 30");
+        payroll.assertFinishes(payroll.job().watch("SELECT * FROM earning"), "10 20 30");
     }
 
     @Test
@@ -64,14 +55,14 @@ class JobsTest {
         payroll.hooks.put(1, () -> payroll.earn("ann 10; bo 20; cy 30"));
         JobCall call = payroll.job().watch("SELECT * FROM earning");
         assertThrows(BasisChangedException.class, () -> call.execute(payroll::pay));
-        assertFinishes(call, "10 20 30");
+        payroll.assertFinishes(call, "10 20 30");
     }
 
     @Test
     void aPeriodStartsOverAfterAChangeOfItsVersion() {
         payroll.crashAt(2, payroll.job());
         payroll.earn("ann 10; bo 20; cy 30");
-        assertFinishes(payroll.job().version(1), "10 20 30");
+        payroll.assertFinishes(payroll.job().version(1), "10 20 30");
     }
 
     @Test
@@ -102,7 +93,7 @@ class JobsTest {
     void rowsThatHaveVanishedAreWrittenAgain() {
         payroll.crashAt(2, payroll.job());
         payroll.query("DELETE FROM payout WHERE payee = 'ann'");
-        assertFinishes(payroll.job(), "1 2 3");
+        payroll.assertFinishes(payroll.job(), "1 2 3");
     }
 
     @Test
@@ -159,7 +150,7 @@ class JobsTest {
     @Test
     void aRecordThatIsLostIsNotPaidAgain() {
         JobCall call = payroll.client.job("pay", JUNE).reads("contract/*");
-        assertFinishes(call, "1 2 3");
+        payroll.assertFinishes(call, "1 2 3");
         payroll.query("DELETE FROM leasehold_job");
         assertRefused("Was the database restored", () -> call.execute(payroll::pay));
         assertEquals("1 2 3", payroll.paid(JUNE));
@@ -168,7 +159,7 @@ class JobsTest {
     @Test
     void foreignRowsBlockThePeriod() {
         payroll.query("INSERT INTO payout (period, amount) VALUES (?, 9)", JUNE);
-        assertRefused("which the job did not write", () -> payroll.job().execute(payroll::pay));
+        assertFinding("foreign_rows", "which the job did not write", () -> payroll.job().execute(payroll::pay));
         assertEquals("9", payroll.paid(JUNE));
     }
 
@@ -225,7 +216,7 @@ class JobsTest {
 
     @Test
     void aFollowerDeletesNoOutput() {
-        assertFinishes(payroll.job(), "1 2 3");
+        payroll.assertFinishes(payroll.job(), "1 2 3");
         assertThrows(Payroll.Crash.class, () -> follower().execute(JobsTest::state));
         assertThrows(BasisChangedException.class,
                 () -> follower().version(1).execute(job -> job.inChunks(0, position -> null)));

@@ -1,5 +1,6 @@
 package leasehold;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import com.zaxxer.hikari.HikariDataSource;
@@ -13,6 +14,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -32,14 +34,15 @@ import leasehold.internal.money.TransferTables;
 final class Payroll implements AutoCloseable {
     static final String KIND = "settlement";
     static final String JUNE = "2026-06";
-    static final String RUN = KIND + "/pay/" + JUNE;
+    static final String NAME = "pay/" + JUNE;
+    static final String RUN = KIND + "/" + NAME;
     private static final String COLUMNS =
             "payee %s, amount decimal(12, 2), fee decimal(12, 2), currency varchar(9), note varchar(9)";
     private static final Map<String, String> TABLES = Map.of("earning", "id int, " + COLUMNS,
             "payout", "period varchar(9), " + COLUMNS, "advance", "payee %s, amount int",
             "statement", "period varchar(9), amount int");
     private static final long DAY_MS = Duration.ofDays(1).toMillis();
-    private static final HikariDataSource DATABASE = new HikariDataSource();
+    static final HikariDataSource DATABASE = new HikariDataSource();
 
     static {
         DATABASE.setJdbcUrl(Objects.toString(System.getenv("PAYROLL_DATABASE"), "jdbc:h2:mem:payroll"));
@@ -47,6 +50,7 @@ final class Payroll implements AutoCloseable {
 
     static final class Crash extends RuntimeException {}
 
+    final Traffic traffic = new Traffic();
     final TestLeasehold kit = new TestLeasehold();
     final InProcess backend = (InProcess) kit.client().backend;
     final Leasehold client = new Leasehold(Leasehold.builder().database(DATABASE), withRealTables());
@@ -57,6 +61,9 @@ final class Payroll implements AutoCloseable {
     /** The item that a Sender has. */
     Item item;
     Runnable afterChunk = () -> { };
+    /** H2 can tell neither its identity nor the ages of its tables, so a test may set these two. */
+    String databaseIdentity;
+    Set<String> leftOverPeriods = Set.of();
 
     Payroll() {
         String payee = Objects.toString(System.getenv("PAYROLL_PAYEE"), "varchar_ignorecase(40)");
@@ -116,6 +123,29 @@ final class Payroll implements AutoCloseable {
         });
         assertThrows(Crash.class, () -> call.execute(this::pay));
         positions.clear();
+    }
+
+    void assertFinishes(JobCall call, String amounts) {
+        assertEquals(JobOutcome.FINISHED, call.execute(this::pay));
+        assertEquals(amounts, paid(JUNE));
+    }
+
+    /** Returns a column of June's own row in leasehold_job. */
+    String recorded(String column) {
+        return query("SELECT " + column + " FROM leasehold_job WHERE part = '' AND run = ?", RUN).get(0);
+    }
+
+    /** Returns the state of June's record, that of its run, and the code of the run's last failure if it has one. */
+    String ending() {
+        String code = traffic.sent("fail").isEmpty() ? "" : traffic.last("fail").path("code").asText();
+        return (recorded("state") + " " + kit.state(KIND, NAME) + " " + code).strip();
+    }
+
+    /** Runs a statement in the job's open transaction. */
+    static void execute(JobPeriod job, String sql) throws SQLException {
+        try (var statement = job.connection().createStatement()) {
+            statement.execute(sql);
+        }
     }
 
     /** The amounts of a period. */
@@ -201,13 +231,33 @@ final class Payroll implements AutoCloseable {
         kit.close();
     }
 
+    private final class Records extends JobTable {
+        @Override
+        public String findPlace(Connection connection) throws SQLException {
+            return databaseIdentity != null ? databaseIdentity : super.findPlace(connection);
+        }
+
+        @Override
+        public boolean isLeftOver(Connection connection, String run) throws SQLException {
+            return leftOverPeriods.stream().anyMatch(run::endsWith) || super.isLeftOver(connection, run);
+        }
+
+        @Override
+        public Set<String> findLeftovers(Connection connection, String prefix) throws SQLException {
+            return leftOverPeriods.isEmpty() ? super.findLeftovers(connection, prefix) : leftOverPeriods;
+        }
+    }
+
     private Backend withRealTables() {
-        Map<String, Object> tables = Map.of("jobTable", new JobTable(), "transferTables", new TransferTables(),
+        Map<String, Object> tables = Map.of("jobTable", new Records(), "transferTables", new TransferTables(),
                 "releasedTables", new ReleasedTables(), "redoCheck", new RedoDoubts(new ReleasedTables()));
         return (Backend) Proxy.newProxyInstance(Backend.class.getClassLoader(), new Class<?>[] {Backend.class},
                 (self, method, arguments) -> {
                     if (method.getName().equals("afterChunk")) {
                         afterChunk.run();
+                    }
+                    if (method.getName().equals("connect")) {
+                        return traffic.observe(backend.connect((String) arguments[0]));
                     }
                     try {
                         return tables.containsKey(method.getName()) ? tables.get(method.getName())

@@ -1,0 +1,289 @@
+package leasehold;
+
+import static leasehold.Payroll.JUNE;
+import static leasehold.Payroll.KIND;
+import static leasehold.Payroll.NAME;
+import static leasehold.Payroll.execute;
+import static leasehold.Refusals.assertContains;
+import static leasehold.Refusals.assertFinding;
+import static leasehold.Refusals.assertRefused;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What a job refuses in its loops, steps and parts. */
+class JobLoopsTest {
+    private final Payroll payroll = new Payroll();
+
+    @AfterEach
+    void close() {
+        payroll.close();
+    }
+
+    private JobCall bare() {
+        return payroll.client.job("pay", JUNE).reads("contract/*");
+    }
+
+    private void goRound(JobPeriod job) {
+        var positions = Arrays.asList(1, 2, 1, 2, null).iterator();
+        job.inChunks(0, position -> {
+            payroll.payNext(job.connection(), JUNE, 0);
+            return positions.next();
+        });
+    }
+
+    private void work(JobPart part) {
+        part.inChunks(payroll.client, 0, position -> payroll.payNext(part.connection(), JUNE, position));
+    }
+
+    /** Runs a step for each word. Its parts follow a colon, and the word "crash" throws. */
+    private void runSteps(JobPeriod job, String steps) {
+        for (String step : steps.split(" ")) {
+            if (step.equals("crash")) {
+                throw new Payroll.Crash();
+            }
+            String[] nameAndParts = (step + ":1").split(":");
+            job.inParts(nameAndParts[0], Integer.parseInt(nameAndParts[1]), 0, (part, position) -> {
+                execute(job, "INSERT INTO payout (period, amount) VALUES ('2026-06', " + job.fence() + ")");
+                return null;
+            });
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"output", "version", "ready", "allowEmpty", "exempt", "check", "total", "allowFailedSteps"})
+    void aStrictLoopThatReturnsToAPositionFailsForGood(String declaration) {
+        JobCall call = switch (declaration) {
+            case "output" -> payroll.job();
+            case "version" -> bare().version(1);
+            case "ready" -> bare().readyWhen(period -> true);
+            case "allowEmpty" -> bare().allowEmpty();
+            case "exempt" -> bare().exempt("advance");
+            default -> bare();
+        };
+        assertFinding("check_failed", "must be unique, after 2 chunks, at 2.", () -> call.execute(job -> {
+            switch (declaration) {
+                case "check" -> job.check(() -> true);
+                case "total" -> job.total("sum", () -> 1);
+                case "allowFailedSteps" -> job.allowFailedSteps("mail");
+                default -> { }
+            }
+            goRound(job);
+        }));
+        assertEquals("mixed failed check_failed", payroll.ending());
+        assertRefused("needs an operator", () -> call.execute(payroll::pay));
+    }
+
+    @Test
+    void anyOtherLoopThatReturnsToAPositionIsReportedOnce() {
+        assertEquals(JobOutcome.FINISHED, bare().execute(this::goRound));
+        List<String> reports = payroll.traffic.reported("unprotected");
+        assertEquals(1, reports.size());
+        assertContains("returned to the position 1", reports);
+        assertEquals(reports, bare().result().orElseThrow().doubts());
+    }
+
+    @Test
+    void rowsThatVanishHalfwayStopTheLoop() {
+        payroll.hooks.put(2, () -> payroll.query("DELETE FROM payout"));
+        assertRefused("where 2 were counted", () -> payroll.job().execute(job -> job.inChunks(0, position -> {
+            Integer next = payroll.payNext(job.connection(), JUNE, position);
+            return position == 2 ? null : next;
+        })));
+        assertEquals("mixed free", payroll.ending());
+        payroll.assertFinishes(payroll.job(), "1 2 3");
+    }
+
+    @Test
+    void rowsThatVanishAfterTheLastChunkAreWrittenAgainOnlyOnce() {
+        assertRefused("start over twice", () -> payroll.job().execute(job -> {
+            payroll.pay(job);
+            payroll.query("DELETE FROM payout WHERE payee = 'ann'");
+        }));
+        assertEquals(List.of(0, 1, 2, 3, 0, 1, 2, 3), payroll.positions);
+    }
+
+    @Test
+    void rowsThatTheCodeDeletesBeforeItsLoopAreWrittenAgain() {
+        payroll.crashAt(1, payroll.job());
+        payroll.job().execute(job -> {
+            payroll.query("DELETE FROM payout");
+            payroll.pay(job);
+        });
+        assertEquals("1 2 3", payroll.paid(JUNE));
+    }
+
+    @Test
+    void rowsThatALaterStepDeletesAreNoLoss() {
+        Handler<JobPeriod, RuntimeException> code = job -> {
+            payroll.pay(job);
+            job.step("prune", () -> execute(job, "DELETE FROM payout WHERE amount = 1"));
+            if (job.fence() == 1) {
+                throw new Payroll.Crash();
+            }
+        };
+        assertThrows(Payroll.Crash.class, () -> payroll.job().execute(code));
+        assertEquals("main: done; prune: done", payroll.traffic.last("fail").path("progress").asText());
+        assertEquals(JobOutcome.FINISHED, payroll.job().execute(code));
+        assertEquals(List.of(0, 1, 2, 3), payroll.positions);
+    }
+
+    /** Each row has the fence of the attempt that wrote it. */
+    @ParameterizedTest
+    @CsvSource({"a, a b, 1 2", "a:2, a:2 b, 1 1 2", "a:2, a:3, 3 3 3", "a, b a, 3 3", "a b, a, 3", "a b, b a, 1 1",
+        "pay-1, pay-1 pay-2, 3 3"})
+    void changedStepsContinueOrStartOver(String before, String after, String fences) {
+        assertThrows(Payroll.Crash.class, () -> payroll.job().execute(job -> runSteps(job, before + " crash")));
+        payroll.job().execute(job -> runSteps(job, after));
+        assertEquals(fences, payroll.paid(JUNE));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"a:2, a:3, has 3 parts instead of 2, working", "a, b, comes in place of, working",
+        "a b, a, no longer has all of the part, mixed"})
+    void changedStepsBlockAJobThatCannotDiscard(String before, String after, String words, String state) {
+        assertThrows(Payroll.Crash.class, () -> bare().execute(job -> runSteps(job, before + " crash")));
+        assertFinding("basis_changed", words, () -> bare().execute(job -> runSteps(job, after)));
+        assertEquals(state + " free basis_changed", payroll.ending());
+    }
+
+    @Test
+    void aStepThatIsAddedAfterAFailedCheckStartsOver() {
+        assertThrows(CheckFailedException.class, () -> payroll.job().execute(job -> {
+            runSteps(job, "a");
+            job.check(() -> false);
+        }));
+        payroll.kit.retry(KIND, NAME);
+        payroll.job().execute(job -> runSteps(job, "a b"));
+        assertEquals("3 3", payroll.paid(JUNE));
+    }
+
+    @Test
+    void anOnlyPartThatWasStoredWithItsNumberIsContinued() {
+        assertThrows(Payroll.Crash.class, () -> payroll.job().execute(job -> runSteps(job, "a crash")));
+        payroll.query("UPDATE leasehold_job SET part = 'a 1/1' WHERE part = 'a'");
+        payroll.job().execute(job -> runSteps(job, "a"));
+        assertEquals("1", payroll.paid(JUNE));
+    }
+
+    @Test
+    void misuseOfTheLoopsIsRefused() {
+        payroll.job().execute(job -> {
+            assertRefused("only inside a chunk", job::connection);
+            assertRefused("has no calendar", job::start);
+            payroll.pay(job);
+            assertRefused("two parts named 'main'", () -> payroll.pay(job));
+            assertRefused("before the job's first chunk", () -> job.onStartOver(() -> { }));
+        });
+        assertRefused("cannot contain further chunks", () -> payroll.client.job("nested", JUNE).reads()
+                .execute(job -> job.step("outer", () -> job.step("inner", () -> { }))));
+    }
+
+    @Test
+    void aChunkThatRollsBackAndGoesOnDoesNotCommit() {
+        assertRefused("went on after its transaction had rolled back",
+                () -> payroll.job().execute(job -> job.step("pay", () -> job.connection().rollback())));
+    }
+
+    @Test
+    void aChunkThatCommitsByItselfAndFailsIsNeverContinued() {
+        assertRefused("a chunk committed by itself", () -> payroll.job().execute(job -> {
+            assertThrows(Payroll.Crash.class, () -> job.step("main", () -> {
+                payroll.payNext(job.connection(), JUNE, 0);
+                job.connection().commit();
+                throw new Payroll.Crash();
+            }));
+            payroll.pay(job);
+        }));
+        payroll.assertFinishes(payroll.job(), "1 2 3");
+    }
+
+    @Test
+    void aLoopThatNeverUsesItsConnectionIsNotContinued() {
+        payroll.kit.crashAfter(KIND, NAME, 1);
+        assertThrows(LeaseLostException.class, () -> bare().execute(job -> job.inChunks(0, position -> position + 1)));
+        assertFinding("basis_changed", "writes without a position", () -> bare().execute(payroll::pay));
+    }
+
+    @Test
+    void aHaltThatTheCodeSwallowsStillEndsTheAttempt() {
+        assertThrows(CheckFailedException.class,
+                () -> payroll.job().execute(job -> assertThrows(CheckFailedException.class, () -> goRound(job))));
+    }
+
+    @Test
+    void aRemotePartThatReturnsToAPositionMakesThePeriodStartOver() {
+        assertRefused("a chunk committed by itself", () -> payroll.job().execute(job -> {
+            JobPart part = job.part("main");
+            assertRefused("only inside a chunk", part::start);
+            assertFinding("position_repeats", "cannot commit", () -> part.inChunks(payroll.client, 0,
+                    position -> payroll.payNext(part.connection(), JUNE, position) % 2));
+        }));
+        payroll.positions.clear();
+        payroll.assertFinishes(payroll.job(), "1 2 3");
+        assertEquals(List.of(0, 1, 2, 3), payroll.positions);
+    }
+
+    @Test
+    void rowsOfARemotePartThatVanishAreMissed() {
+        assertRefused("start over twice", () -> payroll.job().execute(job -> {
+            work(job.part("main"));
+            payroll.query("DELETE FROM payout WHERE payee = 'ann'");
+        }));
+    }
+
+    @Test
+    void aHolderWhosePartHasASuccessorDoesNotFinish() {
+        assertThrows(LeaseLostException.class, () -> payroll.job().execute(job -> {
+            work(job.part("main"));
+            payroll.query("UPDATE leasehold_job SET fence = 9 WHERE part = 'main'");
+        }));
+    }
+
+    @Test
+    void aHolderWithASuccessorAddsNoPart() {
+        assertThrows(LeaseLostException.class, () -> payroll.job().execute(job -> {
+            payroll.editRecord("fence = 9");
+            payroll.pay(job);
+        }));
+        assertEquals("", payroll.paid(JUNE));
+    }
+
+    @Test
+    void aShutdownStopsALoopAtItsNextChunk() {
+        payroll.hooks.put(1, () -> payroll.client.stopJobs(Duration.ZERO));
+        assertEquals(JobOutcome.STOPPED, payroll.job().execute(payroll::pay));
+        assertEquals(List.of("1 2", "working free"), List.of(payroll.paid(JUNE), payroll.ending()));
+        assertEquals(JobOutcome.STOPPED, payroll.job().execute(payroll::pay));
+        assertEquals(1, payroll.traffic.sent("start").size());
+    }
+
+    @Test
+    void aShutdownStopsARemotePart() {
+        payroll.hooks.put(1, () -> payroll.client.stopJobs(Duration.ZERO));
+        assertRefused("shutting down", () -> payroll.job().execute(job -> work(job.part("main"))));
+        assertEquals("1 2", payroll.paid(JUNE));
+    }
+
+    @Test
+    void aShutdownWaitsForTheOpenChunk() {
+        var stopper = new Thread(() -> payroll.client.stopJobs(Duration.ofMinutes(1)));
+        payroll.hooks.put(0, () -> {
+            stopper.start();
+            while (stopper.isAlive() && stopper.getState() != Thread.State.TIMED_WAITING) {
+                Thread.yield();
+            }
+            assertTrue(stopper.isAlive());
+        });
+        assertEquals(JobOutcome.STOPPED, payroll.job().execute(payroll::pay));
+    }
+}
