@@ -6,6 +6,11 @@ import leasehold.internal.text.Reason;
 
 /** The base class. Thrown itself for a missing topic, a missing ACL, an interrupt or a closed client. */
 public class LeaseException extends RuntimeException {
+    /** This is the value that release 0.7.0 computes, so that its serialized exceptions still load. */
+    private static final long serialVersionUID = -6821696299215146825L;
+
+    private @Nullable String finding;
+
     public LeaseException(@Nullable String message) {
         super(message);
     }
@@ -16,6 +21,11 @@ public class LeaseException extends RuntimeException {
 
     /** The code of its cause, if it has one. {@code leasectl explain} takes it. */
     public Optional<String> finding() {
-        return Optional.ofNullable(getMessage()).map(Reason::parse).map(Reason::code);
+        return Optional.ofNullable(finding);
+    }
+
+    /** For framework integrations. It is internal, as its parameter is, and may change in any release. */
+    public void initFinding(Reason reason) {
+        finding = reason.code();
     }
 }

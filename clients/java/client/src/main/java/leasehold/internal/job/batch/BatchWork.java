@@ -15,7 +15,6 @@ import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import leasehold.LeaseException;
 import leasehold.NotCommittedException;
 import leasehold.internal.job.chunks.OutputMonitor;
 import leasehold.internal.job.output.TableUsage;
@@ -129,13 +128,8 @@ public final class BatchWork {
         return new Failed(reasonOf(error).prepend("the step '" + step + "' failed: "), error);
     }
 
-    /** A refusal by the client keeps its finding when Batch passes it on. */
     private static Reason reasonOf(Throwable error) {
-        Throwable root = rootOf(error);
-        if (root instanceof LeaseException refusal && refusal.finding().isPresent()) {
-            return Reason.of(refusal).prepend(refusal.getClass().getName() + ": ");
-        }
-        return Reason.plain(String.valueOf(root));
+        return Reason.quote(rootOf(error));
     }
 
     public boolean allowsFailures() {

@@ -13,6 +13,7 @@ import leasehold.LeaseScope;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Reason;
 import leasehold.internal.text.Say;
 
 /**
@@ -85,7 +86,7 @@ public record JobStore(JobHooks hooks, JobTable table, Transactions transactions
             if (error instanceof InterruptedException) {
                 Thread.currentThread().interrupt();
             }
-            throw new LeaseException(run + ": a transaction of the job failed: " + error, error);
+            throw Reason.quote(error).prepend(run + ": a transaction of the job failed: ").toException(error);
         } finally {
             table.ended(hasCommitted);
         }
