@@ -12,7 +12,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
-import leasehold.internal.job.SealFaults;
+import leasehold.internal.job.seal.SealFaults;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
@@ -126,7 +126,7 @@ class SealsTest {
     @Test
     void currenciesAreThoseOfTheTable() {
         assertEquals(List.of(codesOf("code"), codesOf("word")),
-                List.of(words(SealFaults.CURRENCIES), words(SealFaults.WORDS)));
+                List.of(words(SealFaults.CURRENCIES), words(SealFaults.AMBIGUOUS_CURRENCIES)));
     }
 
     private static List<String> codesOf(String kind) {

@@ -7,6 +7,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import leasehold.Lease;
 import leasehold.LeaseException;
@@ -14,7 +15,7 @@ import leasehold.Leasehold;
 import leasehold.Permit;
 import leasehold.Transaction;
 import leasehold.Transaction.Outcome;
-import leasehold.internal.job.Period;
+import leasehold.internal.job.period.PeriodWork;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.ProxyMethodInvocation;
@@ -137,7 +138,9 @@ final class Jobs {
         if (execution.get(PERMITS + execution.id(), String.class) == null) {
             execution.put(PERMITS + execution.id(), JSON.writeValueAsString(
                     holders.stream().map(one -> Transaction.permitOf(one.lease)).filter(Permit::hasPin).toList()));
-            holders.stream().map(one -> Period.of(one.lease)).filter(Objects::nonNull).findFirst().ifPresent(period -> {
+            Optional<PeriodWork> ofJob =
+                    holders.stream().map(holder -> PeriodWork.of(holder.lease)).filter(Objects::nonNull).findFirst();
+            ofJob.ifPresent(period -> {
                 execution.put(OF_PERIOD, true);
                 DeadExecutions.succeed(execution, period.run(), repository, beans);
             });
@@ -167,7 +170,7 @@ final class Jobs {
         String name = "instance " + execution.instanceId() + " of the job " + execution.jobName();
         var work = Transaction.ofJob(lease, name);
         add(execution, lease, () -> {
-            Period period = Period.of(lease);
+            PeriodWork period = PeriodWork.of(lease);
             if (period != null) {
                 period.batch().end(execution.jobName(), execution.failure(), execution.failedSteps(),
                         execution.hasFailedPartition(), execution.skips());

@@ -1,0 +1,126 @@
+package leasehold.internal.job.checks;
+
+import java.sql.Connection;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import leasehold.LeaseException;
+import leasehold.internal.attempt.TimeParameter;
+import leasehold.internal.job.output.TableUsage;
+import leasehold.internal.job.store.HeldPeriod;
+import leasehold.internal.link.Link;
+import leasehold.internal.text.Reason;
+import leasehold.internal.text.Say;
+
+/**
+ * Tells operators why the amounts of an attempt that goes on may be wrong. In a sealed period, these warnings become
+ * the doubts that hold its release. Thread-safe.
+ */
+public final class Warnings {
+    private final HeldPeriod held;
+    private final Reporter reporter;
+    private final Map<String, Reason> reportedByCode = new LinkedHashMap<>();
+    private final Set<String> updatedApart = ConcurrentHashMap.newKeySet();
+    private final ReplicaReadCheck replicaReads = new ReplicaReadCheck();
+    private final TimeZoneCheck timeZones;
+    private volatile boolean hasCheckFailed;
+
+    public Warnings(HeldPeriod held, Reporter reporter) {
+        this.held = held;
+        this.reporter = reporter;
+        timeZones = new TimeZoneCheck(held.store(), held.spec());
+    }
+
+    /** Reports the reason, unless it is null or one with the same code has been reported. */
+    public void add(Reason reason) {
+        if (reason == null) {
+            return;
+        }
+        synchronized (reportedByCode) {
+            if (reportedByCode.putIfAbsent(reason.code(), reason) == null) {
+                report(reason);
+            }
+        }
+    }
+
+    public List<Reason> toDoubts() {
+        synchronized (reportedByCode) {
+            List<Reason> doubts = new ArrayList<>(reportedByCode.values());
+            if (hasCheckFailed) {
+                doubts.add(Say.PROTECTION_UNCHECKED.reason());
+            }
+            return doubts;
+        }
+    }
+
+    /** Reports and returns a change in the number of the earlier job's rows. Returns null if there is none. */
+    public Reason checkInput(Set<String> ownWrites) {
+        Reason change = InputCountCheck.find(held.store(), held.spec(), ownWrites);
+        add(change);
+        return change;
+    }
+
+    /** Notes that the code of a chunk has updated the table in another transaction. */
+    public void noteUpdateApart(String table) {
+        updatedApart.add(table);
+    }
+
+    /** Notes a query that the code is about to run outside the job's own transactions. */
+    public void noteReadOutside(Connection connection, String sql) {
+        replicaReads.note(connection, sql);
+    }
+
+    /** Notes a time without a zone that the code has passed to a statement. */
+    public void noteTime(TimeParameter time) {
+        timeZones.noteTime(time);
+    }
+
+    /** Reports the warning that an earlier attempt or another process has left in a part's row. */
+    public void addRecorded() {
+        add(held.record().sumNotes().repeat());
+    }
+
+    /**
+     * Runs the checks that must wait until all steps have ended, because a later step may write what an earlier one
+     * reads. A check that fails becomes a doubt, and does not fail the attempt.
+     */
+    public void checkAfterWork(TableUsage usage) {
+        addRecorded();
+        var protection = new TableProtectionCheck(held.store(), held.spec());
+        try {
+            add(protection.findUpdatedApart(updatedApart, usage));
+            addUnprotected(protection.findUnprotected(usage));
+            add(replicaReads.find(held.store(), held.spec().basis()));
+            add(timeZones.findConvertedBound());
+            add(timeZones.findAmbiguousQuery());
+        } catch (LeaseException error) {
+            hasCheckFailed = true;
+            Link.LOG.warn(Say.TABLES_UNCHECKED.of(held.run(), error.getMessage()));
+        }
+    }
+
+    /**
+     * A table whose name is a word of a watched query is reported, but is no doubt: jobs that were written for 0.6.0
+     * may rely on the release of their periods.
+     */
+    private void addUnprotected(Set<String> tables) {
+        Set<String> watchedInName = new TreeSet<>(tables);
+        watchedInName.removeIf(table -> !held.spec().basis().watchedWords().contains(table));
+        tables.removeAll(watchedInName);
+        if (!watchedInName.isEmpty()) {
+            report(Say.WATCHED_IN_NAME_ONLY.reason(String.join(", ", watchedInName)));
+        }
+        if (!tables.isEmpty()) {
+            add(Say.UNPROTECTED_READ.reason(String.join(", ", tables)));
+        }
+    }
+
+    private void report(Reason reason) {
+        Link.LOG.warn("{}: {}", held.run(), reason);
+        reporter.tryToReport(held.spec().period().name(), Reporter.Code.UNPROTECTED, reason.toString());
+    }
+}

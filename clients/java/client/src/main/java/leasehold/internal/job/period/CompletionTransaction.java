@@ -1,0 +1,181 @@
+package leasehold.internal.job.period;
+
+import java.math.BigDecimal;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import leasehold.BasisChangedException;
+import leasehold.internal.job.checks.PaidMarksCheck;
+import leasehold.internal.job.checks.Readiness;
+import leasehold.internal.job.output.TableUsage;
+import leasehold.internal.job.rules.PeriodDecision;
+import leasehold.internal.job.rules.PeriodDecision.Action;
+import leasehold.internal.job.rules.PeriodDecision.Fact;
+import leasehold.internal.job.seal.SealFaults;
+import leasehold.internal.job.seal.SealedRows;
+import leasehold.internal.job.spec.JobSpec;
+import leasehold.internal.job.store.JobRow;
+import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.PeriodRecord;
+import leasehold.internal.job.store.Plan;
+import leasehold.internal.job.store.RowState;
+import leasehold.internal.job.store.TransactionScope;
+import leasehold.internal.job.store.Transactions;
+import leasehold.internal.link.Link;
+import leasehold.internal.text.Reason;
+import leasehold.internal.text.Say;
+
+/** The transaction that counts, seals and checks a period's output, and records the result. Its rows are frozen. */
+final class CompletionTransaction {
+    /** This rolls the transaction back if the period may not finish. */
+    private static final class Refused extends RuntimeException {}
+
+    private final PeriodWork work;
+    private final JobStore store;
+    private final JobSpec spec;
+    private final PeriodRecord record;
+    private final PeriodFacts facts;
+
+    CompletionTransaction(PeriodWork work) {
+        this.work = work;
+        store = work.held.store();
+        spec = work.held.spec();
+        record = work.held.record();
+        facts = work.facts;
+    }
+
+    /** If the decision is to finish, the period's row has the result and {@code stateIfPassed}. */
+    PeriodDecision run(RowState.Period stateIfPassed, List<Reason> doubts) {
+        try {
+            record.period = TransactionScope.run(store, work.run(), (transaction, scope) -> {
+                Plan result = computeResult(transaction, doubts);
+                scope.mustCompare = true;
+                JobRow next = record.period.next(stateIfPassed, result.toJson());
+                return store.replace(transaction.connection(), JobStore.PERIOD, record.period, next);
+            });
+        } catch (Refused refused) {
+            if (facts.has(Fact.REFUTED)) {
+                compareBasis();
+            }
+        }
+        return facts.decideAtEnd();
+    }
+
+    private Plan computeResult(Transactions.Open transaction, List<Reason> doubts) throws Exception {
+        Connection connection = transaction.connection();
+        Map<String, Long> counts = countOutput(connection);
+        checkEarlierJob(connection);
+        // The seal comes before the checks and totals, so that it covers no edit that they have missed.
+        Plan plan = spec.hasSeal() ? seal(connection) : record.plan();
+        refuseUnlessFinishing();
+        for (int index = 0; index < work.checks.size(); index++) { // A check may declare further checks.
+            facts.note(Fact.REFUTED, work.checks.get(index).findFailure());
+            refuseUnlessFinishing();
+        }
+        Map<String, BigDecimal> totals = work.totals.compute();
+        transaction.flush();
+        plan = plan.withRowCounts(counts)
+                .withTotals(totals)
+                .withDoctorCodes(findDoctorCodes())
+                .withWatchedDigests(work.basis.toCompareLater(record.period.basis()));
+        plan = addDoubts(connection, plan, doubts);
+        if (spec.isRelease()) {
+            plan = plan.withTransfers(spec.release().summarize(connection, spec.period().name()));
+        }
+        return plan;
+    }
+
+    private void refuseUnlessFinishing() {
+        if (!facts.decideAtEnd().is(Action.FINISH)) {
+            throw new Refused();
+        }
+    }
+
+    private Map<String, Long> countOutput(Connection connection) throws SQLException {
+        Map<String, Long> expected = work.monitor.latestCounts;
+        Map<String, Long> counts = spec.output().count(connection);
+        facts.noteCounts(expected, counts);
+        if (spec.output().isDeclared() && !spec.result().allowsEmpty()) {
+            String first = spec.output().entries().get(0);
+            if (counts.get(first) <= record.plan().reversedRows().getOrDefault(first, 0L)) {
+                facts.note(Fact.EMPTY, "it ended without a row in " + first + "; if that is right, set allowEmpty or "
+                        + "close the period");
+            }
+        }
+        return counts;
+    }
+
+    private void checkEarlierJob(Connection connection) throws SQLException {
+        if (!spec.hasEarlierJob()) {
+            return;
+        }
+        JobRow earlier = store.table().read(connection, spec.earlierRun()).get(JobStore.PERIOD);
+        if (!work.basis.earlierJobDigest.equals(Readiness.digestOfFinish(earlier))) {
+            facts.note(Fact.UNREADY, Say.EARLIER_STARTED_OVER.reason(spec.earlierJob()));
+        }
+    }
+
+    /** A fault of the sealed list stops only the release, because the rows themselves may be right. */
+    private Plan seal(Connection connection) throws SQLException {
+        var rows = new SealedRows(connection, store.run(), spec.result().sealColumns(), spec.output());
+        String fault = SealFaults.find(rows);
+        if (fault != null) {
+            Link.LOG.error(Say.UNSENDABLE.of(work.run() + " cannot be released, because it", fault));
+        }
+        return record.plan().withCheckedSeal(rows.digest(rows.amounts()), fault);
+    }
+
+    private Plan addDoubts(Connection connection, Plan plan, List<Reason> ofAttempt) throws SQLException {
+        List<Reason> doubts = new ArrayList<>(plan.doubts());
+        doubts.addAll(plan.inputDoubts());
+        doubts.addAll(ofAttempt);
+        Reason lostMarks = null;
+        if (spec.hasSeal()) {
+            doubts.addAll(store.hooks().redoCheck().findDoubts(connection, store, plan));
+            lostMarks = PaidMarksCheck.findLoss(connection, store, plan);
+        }
+        if (plan.startedOverBlind()) {
+            doubts.add(Say.BLIND_START_OVER.reason());
+        }
+        return plan.withLostMarks(lostMarks).withDoubts(doubts);
+    }
+
+    /** Returns the codes of what {@code leasectl doctor} reports about the job. */
+    private List<String> findDoctorCodes() {
+        List<String> codes = new ArrayList<>();
+        if (!spec.output().isDeclared() && !facts.canDiscard() && !spec.hasEarlierJob()) {
+            Link.LOG.info(Say.NO_OUTPUT.of(store.job()));
+            codes.add(Say.NO_OUTPUT.code());
+        }
+        if (spec.hasSeal() && work.checks.isEmpty()) {
+            Link.LOG.info(Say.NO_CHECK.of(store.job()));
+            codes.add(Say.NO_CHECK.code());
+        }
+        if (record.sumNotes().uncompared() && spec.basis().onlyWatches()) {
+            Link.LOG.info(Say.UNCOMPARED_COMMITS.of(store.job()));
+            codes.add(Say.UNCOMPARED_COMMITS.code());
+        }
+        if (!spec.isRelease() && TableUsage.needsSetUp(store.job())) {
+            codes.add(Say.TABLES_UNSEEN.code());
+        }
+        return codes;
+    }
+
+    /**
+     * A failed check says nothing about the chunks if the basis has changed since they ran. Only a commit that writes
+     * compares the basis, so this rewrites the period's row.
+     */
+    private void compareBasis() {
+        JobRow same = record.period.next(RowState.Period.WORKING);
+        try {
+            record.period = TransactionScope.run(store, work.run(), (transaction, scope) -> {
+                scope.mustCompare = true;
+                return store.replace(transaction.connection(), JobStore.PERIOD, record.period, same);
+            });
+        } catch (BasisChangedException changed) {
+            facts.note(Fact.CHANGED, "what it reads changed before its check");
+        }
+    }
+}

@@ -1,0 +1,401 @@
+package leasehold.internal.money;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.math.BigDecimal;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
+import leasehold.BankUnavailableException;
+import leasehold.Item;
+import leasehold.LeaseException;
+import leasehold.LeaseLostException;
+import leasehold.Transfer;
+import leasehold.TransferCancelledException;
+import leasehold.TransferRefusedException;
+import leasehold.internal.jdbc.OutboxTable;
+import leasehold.internal.job.checks.PaidMarksCheck;
+import leasehold.internal.job.store.JobRow;
+import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.Plan;
+import leasehold.internal.job.store.ReleaseNote;
+import leasehold.internal.job.store.RowState;
+import leasehold.internal.link.Wire;
+import leasehold.internal.money.TransferDecision.Answer;
+import leasehold.internal.money.TransferState.Bank;
+import leasehold.internal.money.TransferStep.Call;
+import leasehold.internal.text.Say;
+
+/** One attempt at a transfer: it reads the facts, and carries out the steps that {@link TransferDecision} gives. */
+public final class TransferAttempt {
+    private static final long DELAY_MAX_S = 300;
+    private static final long HOLD_FIRST_S = 2;
+    private static final long HOLD_MAX_S = 900;
+    private static final long DATABASE_DELAY_S = 10;
+    /** A lookup goes back this much further, because the bank's clock may be behind ours. */
+    private static final long CLOCK_MARGIN_S = 300;
+    private static final Map<TransferState, String> REASONS = Map.of(
+            TransferState.REFUSED, Say.TRANSFER_REFUSED.of(),
+            TransferState.RETURNED, Say.TRANSFER_RETURNED.of(),
+            TransferState.UNDECIDED, Say.TRANSFER_UNDECIDED.of(),
+            TransferState.DISPUTED, Say.TRANSFER_DISPUTED.of(),
+            TransferState.DIFFERS, Say.TRANSFER_DIFFERS.of(),
+            TransferState.HELD, Say.TRANSFER_HELD.of(),
+            TransferState.WITHHELD, Say.TRANSFER_WITHHELD.of(),
+            TransferState.DROPPED, Say.TRANSFER_CANCELLED.of(),
+            TransferState.WAITING, Say.TRANSFER_ENQUEUED_AGAIN.of(),
+            TransferState.FAILED, Say.TRANSFER_NOT_FROM_OUTBOX.of());
+
+    private static final class PayeeChangedException extends RuntimeException {
+        PayeeChangedException(String message) {
+            super(message);
+        }
+    }
+
+    private final Item item;
+    private final JobStore sealedPeriod;
+    private final OutboxTable outbox;
+    private final TransferTables tables;
+    private final SenderOptions options;
+    private final String key;
+    /** The record as the database has it, or null if there is none. */
+    private TransferRow stored;
+    private boolean hasOldSchema;
+    private String seal;
+    private ReleaseNote releaseNote;
+    private TransferDecision decision;
+    private TransferStep step;
+    /** This stays set if {@code hold} throws, which tells its error from one of the Sender's own statements. */
+    private boolean isInHold;
+    /** The coordinator gets this text if the item is put off. It never quotes the application. */
+    private String reasonToWait = Say.HELD_WHILE_OPEN.of();
+    /** This says which of the application's functions has failed, and where. It is null if none has. */
+    private String failedCall;
+
+    public TransferAttempt(Item item, JobStore sealedPeriod, TransferTables tables, SenderOptions options) {
+        this.item = item;
+        this.sealedPeriod = sealedPeriod;
+        this.tables = tables;
+        this.options = options;
+        outbox = sealedPeriod.hooks().outboxTable();
+        key = TransferNames.Name.parse(item.name()).key();
+    }
+
+    public TransferOutcome run() {
+        try {
+            begin();
+            while (step.call() != null) {
+                step = step.callsBank() ? askBank() : askApplication();
+                if (!step.isBooking() && step.row() != null && !step.row().equals(stored)) {
+                    sealedPeriod.transact(item, transaction -> write(transaction.connection(), step.row()));
+                }
+            }
+            return end();
+        } catch (PayeeChangedException refusal) {
+            return TransferOutcome.failed(refusal.getMessage());
+        } catch (LeaseLostException lost) {
+            throw lost;
+        } catch (RuntimeException error) { // One of the Sender's own statements has failed, so it may be quoted.
+            String firstLine = error.toString().lines().findFirst().orElse("");
+            return TransferOutcome.putOff("its record cannot be used: " + firstLine, DATABASE_DELAY_S);
+        }
+    }
+
+    private TransferOutcome end() {
+        TransferRow row = Objects.requireNonNullElse(step.row(), TransferRow.NONE);
+        ObjectNode report = null;
+        if (item.payload().has("transfer") && step.end() != TransferState.FAILED) {
+            report = Objects.requireNonNullElse(stored, TransferRow.NONE).toReport();
+            report.put("difference", step.difference());
+        }
+        String reason = REASONS.get(step.end());
+        long delayS = 0;
+        if (step.end() == TransferState.WAITING && step != TransferStep.ENQUEUE_AGAIN) {
+            reason = reasonToWait;
+            delayS = backoff(1, row.failures() - 1, DELAY_MAX_S);
+        } else if (step.end() == TransferState.REFUSED && new BigDecimal(row.amount()).signum() < 0) {
+            reason = Say.AMOUNT_NEGATIVE.of();
+        } else if (step.end() == TransferState.DROPPED && decision.facts().coordinator().isStopped()) {
+            reason = Say.TRANSFER_STOPPED.of();
+        }
+        boolean isDue = step.row() != null;
+        return new TransferOutcome(step.end(), reason, delayS, row.payment(), isDue, report);
+    }
+
+    /** Takes the record over. {@code hold} is asked in the same transaction, so a held transfer is never begun. */
+    private void begin() {
+        try {
+            sealedPeriod.transact(item, transaction -> {
+                TransferRow row = read(transaction.connection());
+                step = decision.begin(row.takenOverBy(item.fence(), item.generation()));
+                if (step.call() == Call.HOLD) {
+                    step = hold(transaction.connection());
+                }
+                takeOver(transaction.connection(), step);
+            });
+        } catch (RuntimeException error) {
+            if (!isInHold || error instanceof LeaseLostException) {
+                throw error;
+            }
+            step = afterError(Answer.ERROR, error);
+            sealedPeriod.transact(item, transaction -> takeOver(transaction.connection(), step));
+        }
+    }
+
+    /** Reads all facts, makes the {@link #decision} from them, and returns the transfer's record. */
+    private TransferRow read(Connection connection) throws SQLException {
+        boolean isInOutbox = outbox.lockOne(connection, item.kind(), item.name());
+        Plan plan = readPeriod(connection);
+        StoredTransfer transfer = tables.read(connection, sealedPeriod.run(), seal, key);
+        stored = transfer.row();
+        hasOldSchema = transfer.hasOldSchema();
+        TransferRow row = Objects.requireNonNullElse(stored, TransferRow.NONE);
+        if (row.fence() > item.fence()) {
+            throw new LeaseLostException(item + " has a successor", null);
+        }
+        if (hasOldSchema && options.keysLastS > 0) {
+            throw Say.RECORD_OUTDATED.reason("keysLast").toException();
+        }
+        if (options.payee != null && (row.state() != TransferState.SENT || transfer.hasNotices())) {
+            requirePayee(plan.payeeColumn());
+            requirePayee(releaseNote.payeeColumn());
+        }
+
+        String currency = TransferNames.currencyOf(key, plan);
+        BankMemory bank = readBankMemory(connection);
+        List<ReturnNotice> notices =
+                transfer.hasNotices() ? tables.readNotices(connection, sealedPeriod.run(), key) : List.of();
+        boolean isPayable = transfer.isAnythingDue() && row.state().bank != Bank.YES;
+        String paidInOtherCurrency = isPayable ? findPaidInOtherCurrency(connection, currency) : null;
+        var coordinator = new CoordinatorRecord(item.payload().path("transfer"));
+        var facts = new TransferFacts(transfer.due(), currency, isInOutbox, notices, paidInOtherCurrency, coordinator);
+        decision = new TransferDecision(facts, bank, coordinator.isRetryAfter(row.fence()));
+
+        if (row.fence() == 0 && row.currency() == null && key.contains("/")) {
+            return row.withAmount(row.amount(), currency); // leasectl may not have known the currency.
+        }
+        return row;
+    }
+
+    /** Reads the period's seal and release note. Returns its plan, which is empty unless the period is finished. */
+    private Plan readPeriod(Connection connection) throws SQLException {
+        String noteRun = sealedPeriod.ofReleaseNote().run();
+        Map<String, JobRow> rows = sealedPeriod.table().readPeriods(connection, List.of(sealedPeriod.run(), noteRun));
+        JobRow period = rows.get(sealedPeriod.run());
+        Plan plan = period != null && period.is(RowState.Period.FINISHED) ? Plan.of(period) : Plan.EMPTY;
+        releaseNote = ReleaseNote.of(rows.get(noteRun));
+        seal = Objects.toString(plan.seal(), "");
+        return plan;
+    }
+
+    private BankMemory readBankMemory(Connection connection) throws SQLException {
+        boolean hasLookup = options.find != null;
+        Long now = null;
+        if (hasLookup || options.keysLastS > 0) {
+            now = tables.readClock(connection);
+        }
+        return new BankMemory(hasLookup, options.keysLastS, now);
+    }
+
+    private void requirePayee(String column) {
+        if (column != null && !TransferNames.isSameColumn(column, options.payee)) {
+            throw new PayeeChangedException(Say.PAYEE_CHANGED.of(sealedPeriod.run(), column, options.payee));
+        }
+    }
+
+    /** A redo may have moved a paid payee to this currency. Returns that payment's amount and currency, or null. */
+    private String findPaidInOtherCurrency(Connection connection, String currency) throws SQLException {
+        for (String otherKey : TransferNames.keysInOtherCurrencies(key, currency, releaseNote)) {
+            StoredTransfer other = tables.read(connection, sealedPeriod.run(), seal, otherKey);
+            if (other.mayBePaidWrongly()) {
+                return other.row().describeAmount();
+            }
+        }
+        return null;
+    }
+
+    /** Writes what must have committed before the step: the record, and the transfer's row in the outbox. */
+    private void takeOver(Connection connection, TransferStep next) throws SQLException {
+        if (next.row() != null) {
+            outbox.beginOne(connection, item.kind(), item.name()); // This also makes the commit durable.
+            write(connection, next.row());
+        }
+        if (next == TransferStep.ENQUEUE_AGAIN) {
+            outbox.store(connection, item.kind(), List.of(item.name()), nextPayload(), Duration.ZERO);
+        }
+        if (next.end() == TransferState.HELD) {
+            // The item ends and is enqueued anew, so that it takes no place among the forwarder's open rows.
+            Duration delay = Duration.ofSeconds(backoff(HOLD_FIRST_S, stored.failures(), HOLD_MAX_S));
+            outbox.store(connection, item.kind(), List.of(item.name()), nextPayload().put("held", true), delay);
+        }
+    }
+
+    /** Returns the payload for enqueuing the transfer again. While no amount is due, it repeats the present one. */
+    private ObjectNode nextPayload() {
+        String due = decision.facts().due();
+        if (due == null) {
+            ObjectNode present = item.payload().deepCopy();
+            return present.retain("amount", "seal", "currency");
+        }
+        String currency = TransferNames.isZero(due) ? null : decision.facts().currency();
+        return TransferNames.payloadOf(due, seal, currency);
+    }
+
+    private TransferStep hold(Connection connection) throws Exception {
+        TransferStep next;
+        isInHold = true;
+        try {
+            String reason = options.hold.reason(connection, transfer());
+            if (reason != null && reason.isEmpty()) {
+                throw new IllegalArgumentException("hold returns a reason that is not empty, or null");
+            }
+            next = decision.after(step, reason == null ? Answer.OK : Answer.HELD, detailOf(reason));
+        } catch (TransferCancelledException cancelled) {
+            next = decision.after(step, Answer.CANCELLED, detailOf(cancelled));
+        }
+        isInHold = false;
+        return next;
+    }
+
+    private TransferStep askBank() {
+        return step.call() == Call.SEND ? send() : find();
+    }
+
+    private TransferStep send() {
+        item.check();
+        String receipt;
+        try {
+            receipt = receiptOf(options.send.call(transfer()));
+        } catch (LeaseLostException lost) {
+            throw lost;
+        } catch (TransferRefusedException refusal) {
+            return decision.after(step, Answer.REFUSED, detailOf(refusal));
+        } catch (BankUnavailableException unavailable) {
+            return afterError(unavailable.needsNewKey() ? Answer.NEW_KEY : Answer.UNAVAILABLE, unavailable);
+        } catch (Exception error) {
+            return afterError(Answer.ERROR, error);
+        }
+        return decision.after(step, Answer.OK, receipt);
+    }
+
+    private TransferStep find() {
+        String receipt;
+        try {
+            receipt = receiptOf(options.find.find(transfer(), earliestSend()));
+        } catch (LeaseLostException lost) {
+            throw lost;
+        } catch (Exception error) {
+            return afterError(Answer.ERROR, error);
+        }
+        return decision.after(step, receipt == null ? Answer.NOT_FOUND : Answer.OK, receipt);
+    }
+
+    private Instant earliestSend() {
+        long keyedAt = Objects.requireNonNullElse(step.row().keyedAt(), decision.bank().now());
+        long sendableSince = decision.facts().coordinator().sendableSince();
+        return Instant.ofEpochSecond(Math.min(keyedAt, sendableSince) - CLOCK_MARGIN_S);
+    }
+
+    /** Calls {@code hold}, {@code record} or {@code returned}, in one transaction with the change of the record. */
+    private TransferStep askApplication() {
+        TransferRow committed = stored;
+        try {
+            if (step.call() == Call.HOLD) {
+                return holdAndTakeOver();
+            }
+            if (step.call() == Call.RECORD) {
+                PaidMarksCheck.observe(sealedPeriod, key, releaseNote, this::book);
+            } else {
+                book();
+            }
+        } catch (LeaseLostException lost) {
+            throw lost;
+        } catch (RuntimeException error) {
+            stored = committed;
+            return afterError(Answer.ERROR, error);
+        }
+        return decision.after(step, Answer.OK, null);
+    }
+
+    private TransferStep holdAndTakeOver() {
+        var next = new AtomicReference<TransferStep>();
+        sealedPeriod.transact(item, transaction -> {
+            next.set(hold(transaction.connection()));
+            takeOver(transaction.connection(), next.get());
+        });
+        return next.get();
+    }
+
+    private void book() {
+        sealedPeriod.transact(item, transaction -> {
+            Connection connection = transaction.connection();
+            write(connection, decision.rowAfterBooking(step));
+            if (step.call() == Call.RECORD) {
+                options.recorder.record(connection, transfer(), step.row().receipt());
+            } else {
+                options.returned.record(connection, transfer(), decision.findNotice(step.row()).reason());
+            }
+            transaction.flush();
+        });
+    }
+
+    /** The error's text may have an account number, so only the application's database gets it. */
+    private TransferStep afterError(Answer answer, Exception error) {
+        String place = error.getStackTrace().length == 0 ? "" : " at " + error.getStackTrace()[0];
+        String function = step.call().name().toLowerCase(Locale.ROOT);
+        failedCall = function + " raised " + error.getClass().getSimpleName() + place;
+        reasonToWait = failedCall + "; until the next attempt, its record has the message";
+        TransferStep next = decision.after(step, answer, detailOf(error));
+        if (error instanceof InterruptedException) {
+            // The record is written first, because a pool lends no connection to an interrupted thread.
+            sealedPeriod.transact(item, transaction -> write(transaction.connection(), next.row()));
+            Thread.currentThread().interrupt();
+        }
+        return next;
+    }
+
+    /** Returns the present payment as the application's functions see it. */
+    private Transfer transfer() {
+        TransferRow row = step.row();
+        String reference = TransferNames.referenceOf(item.name(), row.payment());
+        String payee = TransferNames.payeeOf(key, row.currency());
+        String idempotencyKey = TransferNames.idempotencyKeyOf(reference, row.keyNumber());
+        return new Transfer(reference, sealedPeriod.periodName(), payee, new BigDecimal(row.amount()), idempotencyKey);
+    }
+
+    private void write(Connection connection, TransferRow next) throws SQLException {
+        if (!tables.write(connection, sealedPeriod.run(), key, stored, next, hasOldSchema)) {
+            if (failedCall != null) { // A hook or a lost reply can fail a transaction after its commit.
+                throw new LeaseException(failedCall + ", perhaps in a hook after its commit; the next attempt goes on");
+            }
+            throw new LeaseException("another has changed the record of " + item.name());
+        }
+        stored = next;
+    }
+
+    /** Doubles the first delay that many times, up to a limit. */
+    private static long backoff(long first, int times, long most) {
+        return Math.min(first << Math.max(0, Math.min(times, 30)), most);
+    }
+
+    /** An empty receipt is refused, because the application may mean a failure by it. */
+    private static String receiptOf(String returned) {
+        if (returned != null && returned.isEmpty()) {
+            throw new IllegalArgumentException("a receipt is a text that is not empty, or null");
+        }
+        return returned == null ? null : Wire.reason(returned, TransferTables.RECEIPT_CHARACTERS);
+    }
+
+    private static String detailOf(Exception error) {
+        return detailOf(error.getClass().getSimpleName() + ": " + error.getMessage());
+    }
+
+    private static String detailOf(String text) {
+        return text == null ? null : Wire.reason(text, TransferTables.DETAIL_CHARACTERS);
+    }
+}
