@@ -78,7 +78,7 @@ def write_java() -> str:
     lines = "".join(line.format(one.name, quote(one.code, "null"), quote(one.text, "")) for one in own)
     codes = ", ".join(quote(code, "") for code in sorted({one.code for one in read_messages() if one.code}))
     lines += f"    java.util.Set<String> CODES = java.util.Set.of({codes});\n"
-    return f"package leasehold.internal.text;\n\n/** {NOTICE} */\npublic interface Say {{\n{lines}}}\n"
+    return f"package leasehold.internal.text;\n\n/** {NOTICE} */\npublic interface Messages {{\n{lines}}}\n"
 
 
 def write_c() -> str:
@@ -182,7 +182,7 @@ def write_page() -> str:
 
 OUTPUTS = {
     "clients/python/src/leasehold/_say.py": write_python,
-    "clients/java/client/src/main/java/leasehold/internal/text/Say.java": write_java,
+    "clients/java/client/src/main/java/leasehold/internal/text/Messages.java": write_java,
     "coordinator/report/catalogue.inc": write_c,
     "sql/views/R__catalogue.sql": write_sql,
     "docs/reference/findings.md": write_page,

@@ -33,7 +33,7 @@ def python_calls():
 def java_calls():
     for path in (ROOT / "clients/java").glob("*/src/main/**/*.java"):
         text = re.sub(r""""(?:[^"\\\n]|\\.)*"|'[^\\]'""", "0", path.read_text(encoding="utf-8"))
-        for call in re.finditer(r"\bSay\.([A-Z_]+)\.(?:of|reason)\(", text):
+        for call in re.finditer(r"\bMessages\.([A-Z_]+)\.(?:of|reason)\(", text):
             rest = text[call.end() :]
             while inner := re.match(r"([^()]*)(\((?:[^()]*\()*)[^()]*\)", rest):
                 rest = inner[1] + inner[2][:-1] + rest[inner.end() :]

@@ -21,7 +21,7 @@ import leasehold.internal.attempt.Ledger;
 import leasehold.internal.attempt.Rollback;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** A bundle, or a single item. Returning finishes the items that were not failed; an exception fails all. */
 public final class Batch {
@@ -179,7 +179,7 @@ public final class Batch {
             for (Entry entry : items) {
                 check();
                 if (Link.now() >= lease.stopAt) {
-                    entry.giveUp(Say.BUNDLE_UNREACHED.of(), true);
+                    entry.giveUp(Messages.BUNDLE_UNREACHED.of(), true);
                     continue;
                 }
                 var item = new Item(lease, entry.name(), entry.payload());

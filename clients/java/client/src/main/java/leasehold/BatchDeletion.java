@@ -25,7 +25,8 @@ import leasehold.internal.files.Usage;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
+import leasehold.internal.text.Reason;
 
 /**
  * What a worker does with one batch of keys. The rules are in tests/clients/rules/deletions.txt. One transaction checks
@@ -104,14 +105,14 @@ final class BatchDeletion {
         if (delay != null) {
             lease.later(delay, fault);
         }
-        throw new LeaseException(fault); // Dead items raise an alert even if the kind has no brake.
+        throw Reason.parse(fault).toException(); // Dead items raise an alert even if the kind has no brake.
     }
 
     private void checkKeys(Connection connection) throws Exception {
         sent.addAll(table.lockSent(connection, kind, OutboxTable.ordered(keys)));
         hasFateTable = table.remembers(connection);
         if (options.hasQuarantine() && !hasFateTable) {
-            throw new LeaseException(Say.OUTBOX_TOO_OLD.of());
+            throw Messages.OUTBOX_TOO_OLD.reason().toException();
         }
         used.putAll(findUsed(connection, OutboxTable.ordered(sent)));
     }
@@ -179,7 +180,8 @@ final class BatchDeletion {
             if (failuresInARow == OutageDetector.FAILURES_IN_A_ROW && mayPause) {
                 Duration delay = engine.outages.delayFor(lease.name(), Link.now());
                 if (delay != null) {
-                    return new Pause(delay, Say.STORE_DOWN.of(failuresInARow, Wire.reason(error, ERROR_LENGTH_MAX)));
+                    return new Pause(delay,
+                            Messages.STORE_DOWN.of(failuresInARow, Wire.reason(error, ERROR_LENGTH_MAX)));
                 }
                 mayPause = false;
             }
@@ -200,8 +202,8 @@ final class BatchDeletion {
     private String process(Batch.Entry entry) throws InterruptedException {
         String label = kind + "/" + entry.name();
         if (!sent.contains(entry.name())) {
-            Link.LOG.error("{} was {}", label, Say.NOT_FROM_OUTBOX.of());
-            entry.fail(Say.NOT_FROM_OUTBOX.of(), false);
+            Link.LOG.error("{} was {}", label, Messages.NOT_FROM_OUTBOX.of());
+            entry.fail(Messages.NOT_FROM_OUTBOX.of(), false);
             return "unknown";
         }
         Fate fate;
@@ -227,7 +229,7 @@ final class BatchDeletion {
     private Fate keepOrRemove(Batch.Entry entry) throws Exception {
         String key = entry.name();
         if (purges.contains(key) && !options.hasQuarantine()) {
-            throw new LeaseException(Say.QUARANTINE_OFF.of());
+            throw Messages.QUARANTINE_OFF.reason().toException();
         }
         if (used.containsKey(key)) {
             return keep(key, used.get(key));
@@ -287,7 +289,7 @@ final class BatchDeletion {
         } catch (InterruptedException interrupt) {
             throw interrupt;
         } catch (Exception error) {
-            Link.LOG.warn(Say.AFTER_FAILED.of(entry.name(), error));
+            Link.LOG.warn(Messages.AFTER_FAILED.of(entry.name(), error));
             fail(entry, error);
         }
     }

@@ -10,7 +10,7 @@ import leasehold.annotation.Nullable;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Wire;
 import leasehold.internal.money.ReturnRegistration;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * Requests items of one pool kind if the application's transaction commits, through the outbox in its own database.
@@ -28,7 +28,7 @@ public final class Outbox {
 
     Outbox(Leasehold client, String kind) {
         if (!kind.matches("[a-z][a-z0-9_-]{0,31}")) {
-            throw new IllegalArgumentException(Say.KIND_INVALID.of("'" + kind + "'"));
+            throw new IllegalArgumentException(Messages.KIND_INVALID.of("'" + kind + "'"));
         }
         this.client = client;
         this.kind = kind;
@@ -74,7 +74,7 @@ public final class Outbox {
         check(connection, List.of(key));
         String verdict = client.backend.outboxTable().reference(connection, kind, List.of(key)).get(0);
         if (verdict.equals("too_late")) {
-            throw new TooLateException(Say.TOO_LATE.of(kind, key));
+            throw Messages.TOO_LATE.reason(kind, key).toException(TooLateException::new);
         }
         return !verdict.equals("none");
     }
@@ -86,7 +86,7 @@ public final class Outbox {
     /** Removes the waiting row. Throws TooLateException if there is none, because its work may have begun or ended. */
     public void withdraw(Connection connection, String key) throws SQLException {
         if (!withdrawIfPresent(connection, key)) {
-            throw new TooLateException(Say.NOTHING_TO_WITHDRAW.of(kind, key));
+            throw Messages.NOTHING_TO_WITHDRAW.reason(kind, key).toException(TooLateException::new);
         }
     }
 
@@ -102,7 +102,7 @@ public final class Outbox {
         check(connection, List.of(key));
         String verdict = client.backend.outboxTable().remove(connection, kind, key);
         if (verdict.equals("too_late")) {
-            throw new TooLateException(Say.WITHDRAWAL_TOO_LATE.of(kind, key));
+            throw Messages.WITHDRAWAL_TOO_LATE.reason(kind, key).toException(TooLateException::new);
         }
         return verdict.equals("withdrawn");
     }
@@ -147,7 +147,7 @@ public final class Outbox {
     private static void check(Connection connection, Collection<String> keys) throws SQLException {
         for (String key : keys) {
             if (Wire.checkName(key, Wire.NAME_BYTES).startsWith("~bundle/")) {
-                throw new IllegalArgumentException(Say.KEY_RESERVED.of("'" + key + "'"));
+                throw new IllegalArgumentException(Messages.KEY_RESERVED.of("'" + key + "'"));
             }
         }
         if (connection.getAutoCommit()) {

@@ -17,7 +17,7 @@ import java.util.stream.StreamSupport;
 import leasehold.annotation.Nullable;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** Adds items of one kind. Immutable. A payload is null or maps to a JSON object. */
 public final class Pool {
@@ -73,7 +73,7 @@ public final class Pool {
             JsonNode data = options.deepCopy().set("items", items);
             JsonNode result = client.link().call(kind, "request", client.link().holder, data, "answered");
             if (result.has("original")) {
-                throw new UnansweredException(Say.BULK_RESULT_LOST.of(kind));
+                throw new UnansweredException(Messages.BULK_RESULT_LOST.of(kind));
             }
             for (JsonNode item : result.path("items")) {
                 if (!Wire.outcome(item).equals("requested")) {

@@ -17,7 +17,7 @@ import leasehold.internal.link.Epochs;
 import leasehold.internal.link.Kafka;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.KafkaException;
@@ -119,7 +119,7 @@ public final class Results implements AutoCloseable {
 
     /** What was fetched is dropped, so the other partitions go back to their positions too. */
     private void rewind(ConsumerRecord<?, ?> record, long epoch) {
-        Link.LOG.warn(Say.RESULTS_REPLACED.of(record.partition()));
+        Link.LOG.warn(Messages.RESULTS_REPLACED.of(record.partition()));
         var place = new TopicPartition(record.topic(), record.partition());
         long first = consumer.beginningOffsets(Set.of(place)).get(place);
         positions.compute(record.partition(), (partition, last) -> new Position(first, last.number, last.epoch));

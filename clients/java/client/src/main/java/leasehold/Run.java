@@ -12,7 +12,7 @@ import leasehold.internal.attempt.Ledger;
 import leasehold.internal.attempt.RunAttempt;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * A run in progress. Call {@link #finish} last in its try block: closing a run that has not ended fails it. If one of
@@ -62,12 +62,12 @@ public final class Run extends Lease implements AutoCloseable {
         run.usesOnce = true;
         if (warnsOfOnce) {
             warnsOfOnce = false;
-            Link.LOG.warn(Say.ONCE_STARTS_ANEW.of(this, "a job, or resume"));
+            Link.LOG.warn(Messages.ONCE_STARTS_ANEW.of(this, "a job, or resume"));
         }
         boolean isNew = super.once(connection, effect);
         if (ownEffects != null && ownEffects.add(effect) && !isNew) {
             ownEffects.remove(effect);
-            throw new LeaseException(Say.ONCE_WOULD_SKIP.of(this, '"' + effect + '"'), null);
+            throw new LeaseException(Messages.ONCE_WOULD_SKIP.of(this, '"' + effect + '"'), null);
         }
         return isNew;
     }

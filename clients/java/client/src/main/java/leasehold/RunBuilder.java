@@ -29,7 +29,7 @@ import leasehold.internal.link.Command;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Start;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** The options of a run. Nothing is sent before {@link #start} or {@link #execute}. */
 public final class RunBuilder {
@@ -356,13 +356,13 @@ public final class RunBuilder {
     /** It fails rather than releases the run, so that operators see the half-done work. */
     private void refuseMixing(RunAttempt run) {
         if (run.wouldMix() && !allowsMixing) {
-            run.failUnused(Say.WOULD_MIX.of(), "basis_changed");
+            run.failUnused(Messages.WOULD_MIX.of(), "basis_changed");
             throw new BasisChangedException(run + " did not begin: an earlier attempt may have committed part of the "
                     + "work, and its rows have changed since. Discard that output, and then use leasectl start-over, "
                     + "or an attempt with afresh that uses gate instead of once", null);
         }
         if ("changed".equals(run.basis)) {
-            Link.LOG.warn(Say.FINISH_WILL_REPORT.of(run));
+            Link.LOG.warn(Messages.FINISH_WILL_REPORT.of(run));
         }
     }
 }

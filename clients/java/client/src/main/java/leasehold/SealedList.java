@@ -13,7 +13,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import leasehold.annotation.Nullable;
 import leasehold.internal.money.MinorUnits;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * The payments of a finished period, which have been compared with its seal. Those of 0 are left out.
@@ -108,7 +108,7 @@ public record SealedList(String period, String seal, List<Payment> payments, Lis
      */
     public List<Payment> fractions() {
         if (payments.stream().anyMatch(payment -> payment.currency == null)) {
-            throw new IllegalStateException(Say.FRACTIONS_WITHOUT_CURRENCY.of());
+            throw new IllegalStateException(Messages.FRACTIONS_WITHOUT_CURRENCY.of());
         }
         return fractions("");
     }

@@ -17,7 +17,7 @@ import leasehold.internal.money.TransferAttempt;
 import leasehold.internal.money.TransferNames;
 import leasehold.internal.money.TransferOutcome;
 import leasehold.internal.money.TransferState;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** A handler of items that sends each transfer of {@link JobCall#release} once. Immutable. */
 public final class Sender implements Handler<Item, Exception> {
@@ -90,7 +90,7 @@ public final class Sender implements Handler<Item, Exception> {
      */
     public Sender keysLast(Duration time) {
         if (time.toSeconds() < KEYS_LAST_MIN_S) {
-            throw new IllegalArgumentException(Say.KEYS_LAST_SHORT.of(KEYS_LAST_MIN_S, time.toSeconds()));
+            throw new IllegalArgumentException(Messages.KEYS_LAST_SHORT.of(KEYS_LAST_MIN_S, time.toSeconds()));
         }
         return new Sender(options, next -> next.keysLastS = time.toSeconds());
     }
@@ -135,7 +135,7 @@ public final class Sender implements Handler<Item, Exception> {
     public void handle(Item item) {
         var name = TransferNames.Name.parse(item.name());
         if (name == null) {
-            item.fail(Say.NO_TRANSFER.of(), false);
+            item.fail(Messages.NO_TRANSFER.of(), false);
             return;
         }
         JobStore sealedPeriod = storeOf(item.client, name);

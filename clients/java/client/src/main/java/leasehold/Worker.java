@@ -21,7 +21,7 @@ import leasehold.internal.link.Demand;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Lookahead;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** A pool worker: hands granted items to daemon threads and reports how they ended, until it is closed. */
 public final class Worker implements AutoCloseable {
@@ -75,7 +75,7 @@ public final class Worker implements AutoCloseable {
         if (!client.backend.isInProcess()) {
             var data = Wire.object().put("code", "deleter");
             link.tell(kind, "report", "deleter",
-                    deleter.hasQuarantine() ? data : data.put("reason", Say.NO_QUARANTINE.of(kind)));
+                    deleter.hasQuarantine() ? data : data.put("reason", Messages.NO_QUARANTINE.of(kind)));
         }
     }
 
@@ -253,7 +253,7 @@ public final class Worker implements AutoCloseable {
         hung.removeIf(item -> !running.contains(item));
         for (Item item : running) {
             if (item.hangs(now) && inHand.contains(item) && hung.size() < HUNG_MAX && hung.add(item)) {
-                Link.LOG.warn(Say.HANDLER_HANGS.of(item, hung.size(), HUNG_MAX));
+                Link.LOG.warn(Messages.HANDLER_HANGS.of(item, hung.size(), HUNG_MAX));
             }
         }
         int size = concurrency + hung.size();

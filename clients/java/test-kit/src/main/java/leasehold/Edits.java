@@ -14,7 +14,7 @@ import leasehold.internal.job.spec.BasisSpec;
 import leasehold.internal.job.spec.JobOutline;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** A rehearsal's second half: it edits one input at a time, and compares with a run that began on the edited data. */
 final class Edits {
@@ -38,7 +38,7 @@ final class Edits {
     }
 
     private static final int QUERY_CHARACTERS = 200;
-    private static final String CACHED = Say.INPUT_CACHED.of("@Cacheable, Hibernate's second-level cache") + ".";
+    private static final String CACHED = Messages.INPUT_CACHED.of("@Cacheable, Hibernate's second-level cache") + ".";
 
     private final Plays plays;
     private final Snapshot.Reader database;
@@ -91,9 +91,9 @@ final class Edits {
         boolean isGuarded = protection.named().contains(table)
                 && (isFollowed || !protection.children().contains(table));
         if (protection.alike().contains(table) && (isRead || isFollowed)) {
-            doubts.add(Say.WATCHED_IN_NAME_ONLY.of(table));
+            doubts.add(Messages.WATCHED_IN_NAME_ONLY.of(table));
         } else if (isRead && !isGuarded) {
-            doubts.add(Say.UNPROTECTED_READ_REHEARSED.of(table, "exempt = \"" + table + "\"",
+            doubts.add(Messages.UNPROTECTED_READ_REHEARSED.of(table, "exempt = \"" + table + "\"",
                     "watch = \"SELECT * FROM " + table + "\""));
         }
     }
@@ -163,7 +163,7 @@ final class Edits {
                     + " " + change.operation() + ") " + place + ", the job finished with another result than if it "
                     + "begins after the edit."
                     + differences.stream().map(one -> "\n" + one).collect(Collectors.joining())
-                    + "\nLikely cause: " + (startsOver ? CACHED : Say.INPUT_UNPROTECTED.of(input.table()) + "."));
+                    + "\nLikely cause: " + (startsOver ? CACHED : Messages.INPUT_UNPROTECTED.of(input.table()) + "."));
         }
     }
 

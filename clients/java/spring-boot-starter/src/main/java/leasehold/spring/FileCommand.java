@@ -17,7 +17,7 @@ import leasehold.Finding;
 import leasehold.LeaseException;
 import leasehold.Leasehold;
 import leasehold.internal.files.ShortReport;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.env.Environment;
@@ -116,7 +116,7 @@ record FileCommand(Environment properties) {
 
     private static boolean ask(long count) {
         System.out.flush();
-        System.err.print(Say.QUEUE_QUESTION.of(count) + " ");
+        System.err.print(Messages.QUEUE_QUESTION.of(count) + " ");
         try {
             String answer = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8)).readLine();
             return answer != null && answer.strip().matches("(?i)y(es)?");

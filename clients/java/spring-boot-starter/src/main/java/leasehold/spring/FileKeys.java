@@ -25,7 +25,7 @@ import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.jdbc.OutboxTable.Successor;
 import leasehold.internal.link.Link;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 import org.hibernate.SharedSessionContract;
 import org.hibernate.engine.spi.SharedSessionContractImplementor;
 
@@ -255,6 +255,6 @@ final class FileKeys {
     }
 
     private static TooLateException tooLate(String kind, String key) {
-        return new TooLateException(Say.TOO_LATE.of(kind, key));
+        return Messages.TOO_LATE.reason(kind, key).toException(TooLateException::new);
     }
 }

@@ -18,7 +18,7 @@ import leasehold.Worker;
 import leasehold.internal.files.Column;
 import leasehold.internal.files.Scope;
 import leasehold.internal.link.Link;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -64,7 +64,7 @@ final class StoredFiles implements ItemHandlers.Deleters, SmartInitializingSingl
         });
         var environment = beans.getBean(Environment.class);
         settings.values().stream().filter(kind -> kind.store != null && kind.quarantine == null)
-                .forEach(kind -> StartUpChecks.report(environment, Say.NO_QUARANTINE, kind.name));
+                .forEach(kind -> StartUpChecks.report(environment, Messages.NO_QUARANTINE, kind.name));
         runIfAsked(new FileCommand(environment));
     }
 

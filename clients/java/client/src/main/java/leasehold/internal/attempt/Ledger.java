@@ -9,7 +9,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import leasehold.Transaction.Outcome;
 import leasehold.internal.link.Pass;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** What became of an attempt's transactions, which decides whether it may finish. Thread-safe. */
 public final class Ledger {
@@ -193,7 +193,7 @@ public final class Ledger {
             }
         }
         if (has(Fact.REFUSAL)) {
-            return Say.WRITE_REFUSED.of();
+            return Messages.WRITE_REFUSED.of();
         }
         if (has(Fact.COMPLETE) || !givenUp.isEmpty()) {
             return null;

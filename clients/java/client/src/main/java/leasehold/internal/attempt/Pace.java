@@ -3,7 +3,7 @@ package leasehold.internal.attempt;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import leasehold.internal.link.Link;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** The share of an attempt's time that goes to comparing its basis before commits. Thread-safe. */
 public final class Pace {
@@ -36,7 +36,7 @@ public final class Pace {
     void note(Attempt attempt, long ms) {
         boolean isMost = comparedMs.addAndGet(ms) > Math.max(WARN_MS, (Link.now() - since) / 2);
         if (isMost && !isSparing && attempt.checks.haveWatches() && !hasWarned.getAndSet(true)) {
-            Link.LOG.warn(Say.WATCHES_SLOW.of(attempt, "a settlement job, or compareSparingly"));
+            Link.LOG.warn(Messages.WATCHES_SLOW.of(attempt, "a settlement job, or compareSparingly"));
         }
     }
 }

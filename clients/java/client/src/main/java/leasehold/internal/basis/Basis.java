@@ -20,7 +20,7 @@ import leasehold.internal.jdbc.Borrowed;
 import leasehold.internal.jdbc.Database;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Link;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** What a run reads: fixes it after the grant, and keeps results from committing once it has changed. Thread-safe. */
 public final class Basis implements Checks {
@@ -183,7 +183,7 @@ public final class Basis implements Checks {
     public void confirmPrimary() {
         if (pin != null && pin.isOpen()
                 && (Set.of("lost", "unknown").contains(pin.close()) || verifier.hasFailedOver)) {
-            throw new NotCommittedException(Say.PIN_NOT_FOUND.of(attempt), null);
+            throw new NotCommittedException(Messages.PIN_NOT_FOUND.of(attempt), null);
         }
     }
 

@@ -15,7 +15,7 @@ import leasehold.internal.jdbc.Borrowed;
 import leasehold.internal.jdbc.Database;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Link;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * What the application's database guards of a run.
@@ -67,7 +67,7 @@ public record Guards(Database database, Set<String> types, Map<String, List<Stri
         for (String resource : resources) {
             String type = resource.split("/", 2)[0];
             if (guards == null || !guards.types.contains(type)) {
-                throw new LeaseException(Say.NO_GUARD.of(type));
+                throw new LeaseException(Messages.NO_GUARD.of(type));
             }
         }
     }

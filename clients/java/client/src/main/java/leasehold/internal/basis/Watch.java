@@ -10,7 +10,7 @@ import leasehold.internal.jdbc.Borrowed;
 import leasehold.internal.jdbc.Database;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Link;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** A watched query of one attempt, in one database. Each reading looks where the first one did. Thread-safe. */
 public final class Watch {
@@ -91,7 +91,7 @@ public final class Watch {
         } catch (LeaseException error) {
             if (error.getCause() instanceof SQLException sql
                     && (sql.getErrorCode() == LOCK_TIMEOUT_MYSQL || "55P03".equals(sql.getSQLState()))) {
-                throw new NotCommittedException(Say.MIGRATION_FIRST.of(query), error);
+                throw new NotCommittedException(Messages.MIGRATION_FIRST.of(query), error);
             }
             throw error;
         }

@@ -16,7 +16,7 @@ import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import leasehold.Store;
 import leasehold.internal.jdbc.OutboxTable;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * The other names under which a row can open a file. A store tells which file a name means, but an index can only be
@@ -62,7 +62,7 @@ public final class Aliases {
         int pageSize = Math.max(keys.size(), Usage.KEYS_PER_QUESTION);
         for (List<String> names : Spool.pages(List.copyOf(keysByName.keySet()), pageSize)) {
             Usage.findUsed(references.inUse(), connection, names).forEach((name, column) -> {
-                String reason = column == null ? null : Say.NAMED_OTHERWISE.of(column, name);
+                String reason = column == null ? null : Messages.NAMED_OTHERWISE.of(column, name);
                 keysByName.get(name).forEach(key -> used.putIfAbsent(key, reason));
             });
         }
@@ -87,7 +87,7 @@ public final class Aliases {
             if (type == Column.UseType.KEY || type == Column.UseType.POSSIBLE_KEY) {
                 String file = Spelling.isUntidy(value) ? store.canonicalKey(value) : value;
                 for (String key : keysByAlias.getOrDefault(Folding.folded(file), List.of())) {
-                    found.put(key, Say.NAMED_OTHERWISE.of(column.label(), value));
+                    found.put(key, Messages.NAMED_OTHERWISE.of(column.label(), value));
                 }
             } else if (type == Column.UseType.TEXT) {
                 for (String alias : mentions.find(Folding.folded(String.join("\n", Encodings.readings(value))))) {

@@ -13,11 +13,10 @@ import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import leasehold.LeaseException;
 import leasehold.internal.files.Catalog.TableColumn;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * A column that names files. It is read with plain SQL, because filters and soft deletion hide rows whose files must
@@ -48,7 +47,7 @@ public record Column(String table, String column, boolean contains, UnaryOperato
 
     public static Column named(String name, boolean contains, UnaryOperator<String> key) {
         if (!name.matches("[^.(]+(\\.[^.]+){1,2}")) {
-            throw new IllegalArgumentException(Say.COLUMN_INVALID.of("'" + name + "'"));
+            throw new IllegalArgumentException(Messages.COLUMN_INVALID.of("'" + name + "'"));
         }
         int dot = name.lastIndexOf('.');
         return new Column(name.substring(0, dot), name.substring(dot + 1), contains, key);
@@ -183,7 +182,7 @@ public record Column(String table, String column, boolean contains, UnaryOperato
         for (TableColumn source : sources) {
             boolean mayHaveLargeObject = !source.text().equals(source.value());
             if (contains && source.isScalar() && !mayHaveLargeObject) {
-                Scope.warnOnce(Say.COLUMN_NOT_TEXTUAL.of(source.label()));
+                Scope.warnOnce(Messages.COLUMN_NOT_TEXTUAL.of(source.label()));
             }
         }
         return sources;
@@ -203,8 +202,8 @@ public record Column(String table, String column, boolean contains, UnaryOperato
         try {
             return key == null ? value : key.apply(value);
         } catch (RuntimeException error) {
-            throw new LeaseException(Say.KEY_FUNCTION_FAILS.of(table + "." + column,
-                    "'" + Wire.reason(value, 200) + "'", error), error);
+            throw Messages.KEY_FUNCTION_FAILS.reason(table + "." + column,
+                    "'" + Wire.reason(value, 200) + "'", error).toException(error);
         }
     }
 

@@ -8,11 +8,11 @@ import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.function.Consumer;
-import leasehold.LeaseException;
 import leasehold.internal.files.Catalog.TableColumn;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Rows;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
+import leasehold.internal.text.Reason;
 
 /** The statements that read one column. */
 final class ColumnReader {
@@ -101,7 +101,7 @@ final class ColumnReader {
             }, patterns.toArray());
         } catch (SQLException error) {
             if (NOT_UTF8.equals(error.getSQLState())) {
-                throw new LeaseException(notText(), error);
+                throw notText().toException(error);
             }
             throw error;
         }
@@ -113,12 +113,12 @@ final class ColumnReader {
             text = Mentions.textIn(HexFormat.of().parseHex(stored), areKeysAscii);
         }
         if (text == null) {
-            throw new LeaseException(notText());
+            throw notText().toException();
         }
         return text;
     }
 
-    private String notText() {
-        return Say.COLUMN_UNCHECKED.of(column.label(), Say.COLUMN_NOT_TEXT.of());
+    private Reason notText() {
+        return Messages.COLUMN_UNCHECKED.reason(column.label(), Messages.COLUMN_NOT_TEXT.of());
     }
 }

@@ -17,7 +17,7 @@ import leasehold.Finding;
 import leasehold.internal.files.Catalog.TableColumn;
 import leasehold.internal.jdbc.Rows;
 import leasehold.internal.link.Link;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * Searches the columns that nobody has declared for the names of all files. A filter picks the parts of a column that
@@ -88,7 +88,7 @@ final class ColumnSearch implements Closeable {
         }
         if (!names.isEmpty()) {
             String verb = names.keySet().stream().allMatch(scan::hasOnlyWhole) ? "holds" : "contains";
-            String detail = Say.COLUMN_FOUND.of(verb, names.size(), names.firstKey());
+            String detail = Messages.COLUMN_FOUND.of(verb, names.size(), names.firstKey());
             out.accept(new Finding("column", column.label(), null, detail));
         }
         if (scan.obstacle != null) {

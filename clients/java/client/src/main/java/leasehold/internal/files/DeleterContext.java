@@ -8,11 +8,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import leasehold.LeaseException;
 import leasehold.Store;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Link;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** The store and the database of one kind, as one batch, report, restore or erasure uses them. */
 public final class DeleterContext implements StoreCheck.Evidence {
@@ -117,7 +116,7 @@ public final class DeleterContext implements StoreCheck.Evidence {
         } catch (InterruptedException | UncheckedIOException notOfTheStore) {
             throw notOfTheStore;
         } catch (Exception error) {
-            throw new LeaseException(Say.STORE_UNLISTED.of(error), error);
+            throw Messages.STORE_UNLISTED.reason(error).toException(error);
         }
     }
 }

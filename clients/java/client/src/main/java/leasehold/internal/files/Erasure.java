@@ -12,7 +12,7 @@ import leasehold.Finding;
 import leasehold.Handler;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * Removes one file at once, with its quarantined copies and its old versions. The outbox's row stays, so that the
@@ -40,24 +40,24 @@ public final class Erasure {
     /** The record comes before the deletion, because a crash must not lose who asked. */
     public Finding run(String actor, String reason, Handler<String, Exception> after) throws Exception {
         if (actor.isBlank() || reason.isBlank()) {
-            throw new IllegalArgumentException(Say.ERASE_NEEDS_ACTOR.of());
+            throw new IllegalArgumentException(Messages.ERASE_NEEDS_ACTOR.of());
         }
         followLinks();
         if (!isAnywhere() && versions().isEmpty() && !isRepetition()) {
-            return finding("failed", Say.NOTHING_TO_ERASE.of());
+            return finding("failed", Messages.NOTHING_TO_ERASE.of());
         }
-        String detail = Say.ERASED_BY.of(actor, reason);
+        String detail = Messages.ERASED_BY.of(actor, reason);
         recordFate("deleted", detail);
         try {
             deleteFiles();
             deleteVersions();
         } catch (Exception error) {
-            detail = Say.ERASE_FAILED.of(actor, error);
+            detail = Messages.ERASE_FAILED.of(actor, error);
             recordFate("kept", detail);
             return finding("failed", detail);
         }
         if (!remaining.isEmpty()) {
-            detail += "; " + Say.COPIES_REMAIN.of(String.join(", ", remaining));
+            detail += "; " + Messages.COPIES_REMAIN.of(String.join(", ", remaining));
             recordFate("deleted", detail);
         }
         return finish(detail, after);
@@ -73,16 +73,17 @@ public final class Erasure {
             }
             used = context.findUsed(keys);
         } catch (Exception error) {
-            return finding("failed", remaining.isEmpty() ? Say.ERASE_UNFINISHED.of(error) : detail);
+            return finding("failed", remaining.isEmpty() ? Messages.ERASE_UNFINISHED.of(error) : detail);
         }
         if (!remaining.isEmpty()) {
             return finding("failed", detail);
         }
         if (!used.isEmpty()) {
-            detail = Say.ERASED_IN_USE.of(Objects.toString(used.get(Collections.min(used.keySet())), "your check"));
+            detail =
+                    Messages.ERASED_IN_USE.of(Objects.toString(used.get(Collections.min(used.keySet())), "your check"));
         }
         if (keys.size() > 1) {
-            detail = Say.ERASED_TARGETS.of(detail, String.join(", ", keys.subList(1, keys.size())));
+            detail = Messages.ERASED_TARGETS.of(detail, String.join(", ", keys.subList(1, keys.size())));
         }
         return finding("erased", detail);
     }
@@ -180,7 +181,7 @@ public final class Erasure {
     }
 
     private Finding finding(String outcome, String detail) {
-        String text = listingError == null ? detail : Say.VERSIONS_UNCHECKED.of(detail, listingError.getMessage());
+        String text = listingError == null ? detail : Messages.VERSIONS_UNCHECKED.of(detail, listingError.getMessage());
         return new Finding(outcome, name, null, text);
     }
 }

@@ -19,7 +19,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import leasehold.Store;
 import leasehold.internal.link.Link;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** The store for a folder of a file system, which {@link Store#of} returns. */
 public record FolderStore(Path root) implements Store {
@@ -59,7 +59,7 @@ public record FolderStore(Path root) implements Store {
 
     @Override
     public void list(String folder, Consumer<Listed> each) throws IOException {
-        list(folder, each, (name, error) -> Link.LOG.warn("{}: {}", name, Say.FOLDER_UNREADABLE.of(error)));
+        list(folder, each, (name, error) -> Link.LOG.warn("{}: {}", name, Messages.FOLDER_UNREADABLE.of(error)));
     }
 
     @Override
@@ -169,7 +169,7 @@ public record FolderStore(Path root) implements Store {
         Path path = root.toAbsolutePath().normalize();
         if (Arrays.stream(key.split("/", -1)).anyMatch(List.of("", ".", "..")::contains)
                 || !path.resolve(key).normalize().startsWith(path)) {
-            throw new IllegalArgumentException(Say.KEY_OUTSIDE.of("'" + key + "'"));
+            throw new IllegalArgumentException(Messages.KEY_OUTSIDE.of("'" + key + "'"));
         }
         return path.resolve(key);
     }

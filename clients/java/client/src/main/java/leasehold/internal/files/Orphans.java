@@ -16,7 +16,7 @@ import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
 import leasehold.Finding;
 import leasehold.internal.jdbc.OutboxTable;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** The files that no row names. No transaction has said that they are unused, so any sign of a use keeps them. */
 final class Orphans implements Closeable {
@@ -99,14 +99,15 @@ final class Orphans implements Closeable {
             String column = mentionedBy.get(file.key);
             boolean isLeaving = file.stage == Stage.LEAVING;
             if (column != null) {
-                String detail = isLeaving ? Say.MENTIONED_BUT_LEAVING.of(column) : Say.MENTIONED_BY.of(column);
+                String detail =
+                        isLeaving ? Messages.MENTIONED_BUT_LEAVING.of(column) : Messages.MENTIONED_BY.of(column);
                 out.accept(file.line("mentioned", detail));
             } else if (isLeaving) {
                 continue;
             } else if (file.stage == Stage.RESTORED) {
-                out.accept(file.line("orphan", Say.RESTORED_BY_OPERATOR.of()));
+                out.accept(file.line("orphan", Messages.RESTORED_BY_OPERATOR.of()));
             } else if (originals.containsKey(file.key)) {
-                out.accept(file.line("derived", Say.DERIVED_FROM.of(originals.get(file.key))));
+                out.accept(file.line("derived", Messages.DERIVED_FROM.of(originals.get(file.key))));
             } else if (file.stage == Stage.NEW) {
                 out.accept(file.line("orphan", "newer than the delay"));
             } else {
@@ -168,7 +169,8 @@ final class Orphans implements Closeable {
             long count = folders.count(folder);
             long used = usedByFolder.getOrDefault(folder, 0L);
             boolean hasUploads = used > 0 && folder.endsWith("/");
-            String detail = hasUploads ? Say.FOLDER_OF_UPLOADS.of(count, used) : Say.FOLDER_OF_OTHERS.of(count, used);
+            String detail =
+                    hasUploads ? Messages.FOLDER_OF_UPLOADS.of(count, used) : Messages.FOLDER_OF_OTHERS.of(count, used);
             out.accept(new Finding("folder", folder, folders.size(folder), detail));
         }
     }

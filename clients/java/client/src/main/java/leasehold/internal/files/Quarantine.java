@@ -16,7 +16,7 @@ import java.util.regex.Pattern;
 import leasehold.Store;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * What a Deleter with a quarantine does in the store. The rules are in tests/clients/rules/deletions.txt. The store
@@ -75,7 +75,7 @@ public final class Quarantine {
     public Fate leave(String key, String reason) throws InterruptedException {
         try {
             if (!store.exists(store.canonicalKey(key)) && copiesOf(key).isEmpty()) {
-                return Fate.lost(Say.FILE_LOST.of(Objects.toString(reason, "your check")));
+                return Fate.lost(Messages.FILE_LOST.of(Objects.toString(reason, "your check")));
             }
         } catch (InterruptedException interrupt) {
             throw interrupt;
@@ -137,7 +137,7 @@ public final class Quarantine {
             canHide = hiddenCopies(key).contains(target) || !store.exists(target);
         }
         if (!canHide && !target.equals(guessable)) {
-            Link.LOG.warn(Say.QUARANTINE_GUESSABLE.of());
+            Link.LOG.warn(Messages.QUARANTINE_GUESSABLE.of());
             store.move(target, guessable);
         }
         String kept = canHide ? target : guessable;

@@ -13,12 +13,11 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import leasehold.Finding;
-import leasehold.LeaseException;
 import leasehold.Store;
 import leasehold.internal.files.Catalog.TableColumn;
 import leasehold.internal.files.Inventory.Facts;
 import leasehold.internal.files.Orphans.Stage;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** Compares the store, the columns and the outbox. The rules are in tests/clients/rules/reports.txt. */
 public final class Report {
@@ -95,7 +94,7 @@ public final class Report {
         Instant oldUntil = Instant.now().minus(delay);
         context.list("", object -> addObject(object, oldUntil), this::addUnreadable);
         if (!readCounts.containsKey("objects")) {
-            throw new LeaseException(Say.STORE_EMPTY.of());
+            throw Messages.STORE_EMPTY.reason().toException();
         }
         progress.accept("read all " + readCounts.get("objects") + " objects");
         aliases = new Aliases(context.store, context.references);
@@ -113,7 +112,7 @@ public final class Report {
     }
 
     private void addUnreadable(String folder, Exception error) {
-        unreadableFolders.add(new Finding("unreadable", folder, null, Say.FOLDER_UNREADABLE.of(error)));
+        unreadableFolders.add(new Finding("unreadable", folder, null, Messages.FOLDER_UNREADABLE.of(error)));
     }
 
     private void readDatabase() throws Exception {
@@ -255,7 +254,7 @@ public final class Report {
 
     private String verdictOnUnused(Facts facts) throws Exception {
         if (facts.size == null) {
-            return Say.NOTHING_TO_REMOVE.of();
+            return Messages.NOTHING_TO_REMOVE.of();
         }
         List<String> suspects = successors.getOrDefault(facts.key, List.of()).stream()
                 .filter(name -> unlistedSuccessors.contains(name) || aliases.isLink(name)).toList();
@@ -283,7 +282,7 @@ public final class Report {
         unreadableFolders.forEach(out);
         unchecked.forEach((column, obstacle) -> out.accept(new Finding("unchecked", column, null, obstacle)));
         for (String column : elsewhere.groups()) {
-            String detail = Say.KEPT_ELSEWHERE.of(elsewhere.count(column));
+            String detail = Messages.KEPT_ELSEWHERE.of(elsewhere.count(column));
             out.accept(new Finding("elsewhere", column, elsewhere.size(column), detail));
         }
         long missing = totals.count("missing");
@@ -291,7 +290,7 @@ public final class Report {
         long many = Math.min(MANY_MISMATCHES, Math.max(2, totals.count("used")));
         boolean isOnePercentMissing = missing * 100 >= totals.count("used");
         if (missing >= many && unnamed >= many && isOnePercentMissing) {
-            out.accept(new Finding("doubt", "keys", null, Say.KEYS_DIFFER.of(missing, unnamed)));
+            out.accept(new Finding("doubt", "keys", null, Messages.KEYS_DIFFER.of(missing, unnamed)));
         }
     }
 
@@ -306,15 +305,15 @@ public final class Report {
 
     private void refuseInDoubt() {
         unchecked.forEach((column, obstacle) -> {
-            throw new LeaseException(Say.ORPHANS_IN_DOUBT.of(column, obstacle));
+            throw Messages.ORPHANS_IN_DOUBT.reason(column, obstacle).toException();
         });
         if (!search.partlyRead.isEmpty()) {
-            throw new LeaseException(Say.ORPHANS_NAMED.of(search.partlyRead.get(0)));
+            throw Messages.ORPHANS_NAMED.reason(search.partlyRead.get(0)).toException();
         }
         long used = totals.count("used");
         long missing = totals.count("missing");
         if (used == 0 || missing > used) {
-            throw new LeaseException(Say.STORE_DIFFERS.of(used, missing));
+            throw Messages.STORE_DIFFERS.reason(used, missing).toException();
         }
     }
 

@@ -8,7 +8,7 @@ import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import leasehold.Finding;
 import leasehold.TooLateException;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** Brings files back from the quarantine. It goes by the store, so it also works after a restore of the database. */
 public final class Restore {
@@ -28,7 +28,8 @@ public final class Restore {
             findings.add(restore(key, NAMED_BY_OPERATOR));
         }
         BiConsumer<String, Exception> onUnreadable =
-                (folder, error) -> findings.add(new Finding("failed", folder, null, Say.FOLDER_UNREADABLE.of(error)));
+                (folder, error) -> findings.add(new Finding("failed", folder, null,
+                        Messages.FOLDER_UNREADABLE.of(error)));
         try (Spool keys = new Spool()) {
             context.list(Quarantine.FOLDER, copy -> {
                 String original = Quarantine.originalOf(copy.key());
@@ -60,7 +61,7 @@ public final class Restore {
                 return new Finding("failed", key, null, "it is not in the quarantine");
             }
             if (context.store.exists(key)) {
-                return new Finding("failed", key, null, Say.KEY_TAKEN.of());
+                return new Finding("failed", key, null, Messages.KEY_TAKEN.of());
             }
             context.database.inTransaction(connection -> {
                 context.database.outbox().reference(connection, key);
@@ -69,7 +70,7 @@ public final class Restore {
             });
             return new Finding("restored", key, null, reason == null ? "in use" : reason);
         } catch (TooLateException late) {
-            return new Finding("failed", key, null, Say.RESTORE_BUSY.of());
+            return new Finding("failed", key, null, Messages.RESTORE_BUSY.of());
         } catch (InterruptedException interrupt) {
             throw interrupt;
         } catch (Exception error) {

@@ -5,10 +5,9 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
-import leasehold.LeaseException;
 import leasehold.internal.files.Catalog.TableColumn;
 import leasehold.internal.link.Link;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * Which tables of one name the check reads. The rules are in tests/clients/rules/places.txt.
@@ -35,19 +34,19 @@ public record Scope(List<Pattern> ignore, boolean isStrict) {
         List<TableColumn> columns = new ArrayList<>(own);
         found.stream().filter(column -> !column.isOwn() && !ignores(column)).forEach(columns::add);
         if (columns.isEmpty()) {
-            throw new LeaseException(Say.COLUMN_MISSING.of(name));
+            throw Messages.COLUMN_MISSING.reason(name).toException();
         }
         for (TableColumn column : columns) {
             if (column.obstacle() == null) {
                 continue;
             }
             if (column.isOwn()) {
-                throw new LeaseException(Say.COLUMN_UNCHECKED.of(column.label(), column.obstacle()));
+                throw Messages.COLUMN_UNCHECKED.reason(column.label(), column.obstacle()).toException();
             }
             if (isStrict || own.isEmpty()) {
-                throw new LeaseException(Say.OTHER_COLUMN_UNCHECKED.of(column.label(), column.obstacle()));
+                throw Messages.OTHER_COLUMN_UNCHECKED.reason(column.label(), column.obstacle()).toException();
             }
-            warnOnce(Say.OTHER_COLUMN_SKIPPED.of(column.label(), column.obstacle()));
+            warnOnce(Messages.OTHER_COLUMN_SKIPPED.of(column.label(), column.obstacle()));
         }
         return columns;
     }

@@ -2,7 +2,7 @@ package leasehold.internal.files;
 
 import java.util.function.Consumer;
 import leasehold.Finding;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** Shortens the report for a person. Derived files need no action, and thousands of them would bury the other lines. */
 public final class ShortReport implements Consumer<Finding> {
@@ -26,7 +26,7 @@ public final class ShortReport implements Consumer<Finding> {
         if (!isDerived || derived <= DERIVED_LINES) {
             out.accept(finding);
         } else if (derived == DERIVED_LINES + 1) {
-            out.accept(new Finding("omitted", "derived", null, Say.DERIVED_OMITTED.of(optionForAll)));
+            out.accept(new Finding("omitted", "derived", null, Messages.DERIVED_OMITTED.of(optionForAll)));
         }
     }
 }

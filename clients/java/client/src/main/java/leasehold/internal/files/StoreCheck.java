@@ -5,7 +5,7 @@ import java.nio.file.NoSuchFileException;
 import java.util.List;
 import leasehold.Store;
 import leasehold.internal.link.Link;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** Tests a worker's store before a deletion relies on it. The rules are in tests/clients/rules/stores.txt. */
 public final class StoreCheck {
@@ -66,12 +66,12 @@ public final class StoreCheck {
             return null;
         }
         if (found == null && !used.isEmpty()) {
-            return Say.WRONG_STORE.of(used.size(), used.get(0));
+            return Messages.WRONG_STORE.of(used.size(), used.get(0));
         }
         if (found == null) {
             boolean isBlank = !keys.isEmpty() && store instanceof FolderStore folder && folder.isBlank();
             // An earlier attempt may have deleted the last file.
-            return isBlank && !evidence.haveBegun(keys) ? Say.STORE_BLANK.of(keys.get(0)) : null;
+            return isBlank && !evidence.haveBegun(keys) ? Messages.STORE_BLANK.of(keys.get(0)) : null;
         }
         String fault = hasQuarantine ? probe(found) : null;
         passedVolume = fault == null ? volume : null;
@@ -110,7 +110,7 @@ public final class StoreCheck {
         } catch (UnsupportedOperationException none) {
             return null;
         } catch (Exception error) {
-            Link.LOG.warn(Say.PROBE_REFUSED.of(error));
+            Link.LOG.warn(Messages.PROBE_REFUSED.of(error));
             return null;
         }
         String step = "move";
@@ -128,7 +128,7 @@ public final class StoreCheck {
             }
             return null;
         } catch (Exception error) {
-            return Say.STORE_UNFIT.of(step, error);
+            return Messages.STORE_UNFIT.of(step, error);
         } finally {
             remove(key);
         }

@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** Keeps a file for a row that has got another name. The rules are in tests/clients/rules/successors.txt. */
 public record Successors(DeleterContext context, String key) {
@@ -43,7 +43,7 @@ public record Successors(DeleterContext context, String key) {
                     return need;
                 }
             } else if (!context.findUsed(List.of(successor)).isEmpty()) {
-                return hasFile(key) ? new Need(Say.SUCCESSOR_MISSING.of(successor), successor) : null;
+                return hasFile(key) ? new Need(Messages.SUCCESSOR_MISSING.of(successor), successor) : null;
             } else {
                 List<String> later = context.successors(List.of(successor)).getOrDefault(successor, List.of());
                 later.stream().filter(seen::add).forEach(pending::push);
@@ -65,9 +65,9 @@ public record Successors(DeleterContext context, String key) {
         }
         if (isAlias) {
             String column = Objects.toString(used.get(successor), "your check");
-            return new Need(Say.NAMED_OTHERWISE.of(column, successor), null);
+            return new Need(Messages.NAMED_OTHERWISE.of(column, successor), null);
         }
-        return new Need(Say.SUCCESSOR_ALIKE.of(successor), successor);
+        return new Need(Messages.SUCCESSOR_ALIKE.of(successor), successor);
     }
 
     /** Tells whether the content that the name leads to is in its place or in the quarantine. */

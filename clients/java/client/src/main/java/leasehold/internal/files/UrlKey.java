@@ -8,7 +8,7 @@ import java.util.Objects;
 import java.util.function.UnaryOperator;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** The key function for columns that hold URLs. The rules are in tests/clients/rules/urls.txt. */
 public final class UrlKey implements UnaryOperator<String> {
@@ -24,7 +24,7 @@ public final class UrlKey implements UnaryOperator<String> {
             Parts base = partsOf(url);
             String path = base.path.replaceAll("/+$", "") + "/";
             if (!path.startsWith("/")) {
-                throw new IllegalArgumentException(Say.URL_BASE_INVALID.of(String.join(", ", given)));
+                throw new IllegalArgumentException(Messages.URL_BASE_INVALID.of(String.join(", ", given)));
             }
             bases.add(new Parts(base.host, path));
         }

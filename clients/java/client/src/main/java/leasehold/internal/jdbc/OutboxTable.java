@@ -15,9 +15,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
-import leasehold.LeaseException;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** The calls of the outbox, in the application's transaction. The test kit replaces them. */
 public class OutboxTable {
@@ -334,7 +333,7 @@ public class OutboxTable {
             case POSTGRESQL -> "SELECT lease_outbox." + routine + "(?, " + (isList ? KEYS : "?")
                     + MORE.getOrDefault(routine, "") + ")";
             case MYSQL -> "CALL leasehold_" + routine + "(?, ?" + ", ?".repeat(more.length) + ")";
-            case OTHER -> throw new IllegalStateException(Say.OUTBOX_UNSUPPORTED.of());
+            case OTHER -> throw new IllegalStateException(Messages.OUTBOX_UNSUPPORTED.of());
         };
         return firsts(connection, sql,
                 Stream.concat(Stream.of(kind, isList ? json(keys) : keys), Arrays.stream(more)).toArray());
@@ -348,7 +347,7 @@ public class OutboxTable {
         } catch (SQLException error) {
             if (Arrays.asList("3F000", "42883", "42P01").contains(error.getSQLState())
                     || error.getErrorCode() == MYSQL_NO_SUCH_ROUTINE) {
-                throw new LeaseException(Say.NO_OUTBOX.of(), error);
+                throw Messages.NO_OUTBOX.reason().toException(error);
             }
             throw error;
         }

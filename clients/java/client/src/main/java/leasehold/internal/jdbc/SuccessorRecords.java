@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * The records of a file's successors: the names that rows have got in place of the file's key. The outbox's row cannot
@@ -95,7 +95,7 @@ final class SuccessorRecords {
             if (!Dialect.isDenied(error)) {
                 throw error;
             }
-            Link.LOG.error(Say.SUCCESSOR_UNRECORDED.of(error.getMessage()));
+            Link.LOG.error(Messages.SUCCESSOR_UNRECORDED.of(error.getMessage()));
         }
     }
 

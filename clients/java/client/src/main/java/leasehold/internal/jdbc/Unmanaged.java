@@ -14,7 +14,7 @@ import leasehold.internal.attempt.Attempt;
 import leasehold.internal.attempt.Ledger;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Pass;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * Gated transactions that the application ends itself. While the connection is open, PostgreSQL tells their outcome. On
@@ -80,7 +80,7 @@ public final class Unmanaged implements Ledger.Unseen {
         uses.forEach((connection, use) -> {
             try {
                 if (use.last().stream().anyMatch(pass -> pass.effect() != null) && isOpen(connection, use.lastXid)) {
-                    Link.LOG.warn(Say.GIVEN_UP_AFTER_ONCE.of(attempt));
+                    Link.LOG.warn(Messages.GIVEN_UP_AFTER_ONCE.of(attempt));
                     connection.rollback();
                 }
             } catch (SQLException error) {
@@ -150,7 +150,7 @@ public final class Unmanaged implements Ledger.Unseen {
 
     private void warn(String cause) {
         if (WARNED_KINDS.add(attempt.kind())) {
-            Link.LOG.warn(Say.COMMIT_UNKNOWN.of(attempt, cause, "transaction(connection, work)"));
+            Link.LOG.warn(Messages.COMMIT_UNKNOWN.of(attempt, cause, "transaction(connection, work)"));
         }
     }
 }

@@ -23,8 +23,8 @@ import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.RowState;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /** A call of a job that has a calendar: it settles the periods that are owed, oldest first. Not thread-safe. */
 public final class CalendarCall implements Reporter {
@@ -158,7 +158,7 @@ public final class CalendarCall implements Reporter {
         for (String name : new TreeSet<>(names)) {
             Long number = calendar.numberOf(name);
             if (number != null && number >= 0) {
-                throw refusal(name, Say.RECORD_LEFT_OVER.reason());
+                throw refusal(name, Messages.RECORD_LEFT_OVER.reason());
             }
         }
     }
@@ -170,11 +170,11 @@ public final class CalendarCall implements Reporter {
     private String checkBounds(PeriodSpan period) {
         var boundaries = new PeriodBoundaryCheck(store, period);
         if (recorded.containsKey(period.name()) && boundaries.hasMoved()) {
-            throw refusal(period.name(), Say.BOUNDS_MOVED.reason());
+            throw refusal(period.name(), Messages.BOUNDS_MOVED.reason());
         }
         String gapOrOverlap = boundaries.findGapOrOverlap(recorded.keySet());
         if (gapOrOverlap != null && !period.name().equals(calendar.first)) {
-            throw refusal(period.name(), Say.ZONE_CHANGED.reason(gapOrOverlap, period.name()));
+            throw refusal(period.name(), Messages.ZONE_CHANGED.reason(gapOrOverlap, period.name()));
         }
         return gapOrOverlap;
     }
@@ -184,7 +184,7 @@ public final class CalendarCall implements Reporter {
         Calendar accepted = jobRow.acceptedCalendar();
         for (String name : recorded.keySet()) {
             if (wouldSettleAgain(name, accepted)) {
-                throw refusal(nameOldestOwed(), Say.PERIOD_RESPELLED.reason(name, calendar.first));
+                throw refusal(nameOldestOwed(), Messages.PERIOD_RESPELLED.reason(name, calendar.first));
             }
         }
     }
@@ -219,11 +219,11 @@ public final class CalendarCall implements Reporter {
             limit = terms.catchUp;
         } else if (unknownName.isPresent()) {
             limit = 0;
-            explanation = Say.DAYS_UNKNOWN.of(unknownName.get());
+            explanation = Messages.DAYS_UNKNOWN.of(unknownName.get());
         }
         int owed = findOwed().size();
         if (owed > limit) {
-            Reason reason = Say.TOO_MANY_PERIODS.reason(owed, calendar.first, "catchUp", limit, explanation);
+            Reason reason = Messages.TOO_MANY_PERIODS.reason(owed, calendar.first, "catchUp", limit, explanation);
             throw refusal(nameOldestOwed(), reason);
         }
         jobRow.accept(terms, storesTerms);

@@ -7,7 +7,7 @@ import leasehold.LeaseLostException;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * Tells the coordinator of the two failures of a job's call that would leave no trace there: one before the call's
@@ -42,7 +42,7 @@ public final class EarlyFailureReporter {
                 sendOnly.accept(Wire.object().put("code", "lost").put("highest_fence", highestFence));
             }
         } catch (RuntimeException further) {
-            Link.LOG.warn(Say.REPORT_LOST.of(job.run(), further.getMessage()));
+            Link.LOG.warn(Messages.REPORT_LOST.of(job.run(), further.getMessage()));
         }
     }
 }

@@ -10,7 +10,7 @@ import leasehold.internal.job.calendar.Calendar;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.StoredJson;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** The kind and the calendar that a release takes from the sealed job that it follows. */
 public record InheritedCalendar(String kind, CalendarCall.Terms terms) {
@@ -35,9 +35,9 @@ public record InheritedCalendar(String kind, CalendarCall.Terms terms) {
         }
         String stored = storedFirst(releaseRow);
         if (stored == null) {
-            throw Say.FIRST_UNKNOWN.reason(request.release).toException();
+            throw Messages.FIRST_UNKNOWN.reason(request.release).toException();
         }
-        throw Say.FIRST_LATER.reason(request.sealedJob, jobsFirst, request.release, stored).toException();
+        throw Messages.FIRST_LATER.reason(request.sealedJob, jobsFirst, request.release, stored).toException();
     }
 
     /**
@@ -90,11 +90,11 @@ public record InheritedCalendar(String kind, CalendarCall.Terms terms) {
                 .filter(kind -> request.kind == null || request.kind.equals(kind))
                 .toList();
         if (kinds.isEmpty()) {
-            throw Say.NO_CALENDAR.reason(request.release, request.sealedJob).toException();
+            throw Messages.NO_CALENDAR.reason(request.release, request.sealedJob).toException();
         }
         if (kinds.size() > 1) {
             String candidates = String.join(" and ", kinds);
-            throw Say.KIND_AMBIGUOUS.reason(request.release, candidates, request.sealedJob).toException();
+            throw Messages.KIND_AMBIGUOUS.reason(request.release, candidates, request.sealedJob).toException();
         }
         return kinds.get(0);
     }

@@ -24,7 +24,7 @@ import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.RowState;
 import leasehold.internal.link.Link;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * Compares what a calendar job's latest finished periods have read with what is there now, and reports a difference.
@@ -110,7 +110,7 @@ public record LateChangeCheck(JobStore job, String earlierJob, Watches watches, 
             }
         }
         if (hasChanged) {
-            report(period, Say.LATE_ROWS.of(tables.isEmpty() ? "the database" : String.join(", ", tables)));
+            report(period, Messages.LATE_ROWS.of(tables.isEmpty() ? "the database" : String.join(", ", tables)));
         }
     }
 
@@ -119,7 +119,7 @@ public record LateChangeCheck(JobStore job, String earlierJob, Watches watches, 
         String present = Readiness.digestOfFinish(earlier);
         if (stored != null && present != null && !stored.equals(present)) {
             digests.put(BasisDigests.EARLIER_JOB_KEY, present);
-            report(period, Say.EARLIER_REDONE.of(earlierJob));
+            report(period, Messages.EARLIER_REDONE.of(earlierJob));
         }
     }
 
@@ -137,7 +137,7 @@ public record LateChangeCheck(JobStore job, String earlierJob, Watches watches, 
         String present = watch.digestNow();
         digests.put(FastDigest.prefixOf(present) + key, present);
         if (!FastDigest.prefixOf(present).equals(FastDigest.prefixOf(stored))) {
-            Link.LOG.warn("{}: {}, so only later changes will be reported", run, Say.OTHER_DIGEST_FORM.of());
+            Link.LOG.warn("{}: {}, so only later changes will be reported", run, Messages.OTHER_DIGEST_FORM.of());
             return false;
         }
         return !present.equals(stored) && !watch.hasWrappedDigest(stored);

@@ -11,7 +11,7 @@ import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.RowState;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** Keeps a job that is new in its database from taking the name of another database's job. It serves one call. */
 public final class NameCheck {
@@ -82,9 +82,9 @@ public final class NameCheck {
         if (answer.path("state").asText().equals("finished") && earlierJob == null) {
             // This may be a restore to another server.
             store.ofRun(run).mark(RowState.Period.MUST_START_OVER);
-            failure = reporter.refuse(lease, run, Say.FINISHED_IN_COPY.reason(there, here));
+            failure = reporter.refuse(lease, run, Messages.FINISHED_IN_COPY.reason(there, here));
         } else {
-            failure = Reporter.notBegun(run, Say.NAME_TAKEN.reason(kind + "/" + name, there, here));
+            failure = Reporter.notBegun(run, Messages.NAME_TAKEN.reason(kind + "/" + name, there, here));
         }
         throw failure;
     }

@@ -8,7 +8,7 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import leasehold.RefusedException;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** Sends a run's start, and queues until it is granted. Used under the link's monitor. */
 public record Start(Link link, String kind, String name, ObjectNode data, long ttlMs, long until,
@@ -28,7 +28,7 @@ public record Start(Link link, String kind, String name, ObjectNode data, long t
             link.await(() -> winner.is("granted"), interval); // only the result has `unguarded`
             long now = Link.now();
             if (now - winner.firstSent > STALE * ttlMs && now < until) {
-                Link.LOG.warn(Say.GRANT_LATE.of(kind, name));
+                Link.LOG.warn(Messages.GRANT_LATE.of(kind, name));
                 return null;
             }
             T taken = taker.apply(winner);

@@ -19,8 +19,8 @@ import java.util.Objects;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.regex.Pattern;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /** Encoding and limits of commands. A message beyond them would become a dead letter and never get a result. */
 public final class Wire {
@@ -95,7 +95,7 @@ public final class Wire {
 
     public static String checkName(String name, int limit) {
         if (name.isEmpty() || utf8(name).length > limit || NOT_IN_NAMES.matcher(name).find()) {
-            throw new IllegalArgumentException(Say.NAME_INVALID.of(new TextNode(name), limit));
+            throw new IllegalArgumentException(Messages.NAME_INVALID.of(new TextNode(name), limit));
         }
         return name;
     }

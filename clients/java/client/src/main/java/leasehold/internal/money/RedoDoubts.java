@@ -18,8 +18,8 @@ import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.RedoCheck;
 import leasehold.internal.money.TransferTables.Due;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /** Finds why the redo of a released period may pay the same money twice. rules/redos.txt has the rules. */
 public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
@@ -64,7 +64,7 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
         if (dropped.isEmpty() || gaining.isEmpty()) {
             return null;
         }
-        return Say.REDO_OVERPAYS.reason(describe(gaining), describe(dropped));
+        return Messages.REDO_OVERPAYS.reason(describe(gaining), describe(dropped));
     }
 
     /** Finds a currency in which paying the new payees would bring the payments above the sealed total. */
@@ -73,7 +73,7 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
             List<Payment> overpaid = inCurrency(preview.overpaid(), currency);
             if (totalOf(overpaid).compareTo(totalOf(inCurrency(preview.underpaid(), currency))) > 0) {
                 List<Payment> added = inCurrency(preview.added(), currency);
-                return Say.REDO_OVERPAYS.reason(describe(added), describe(overpaid));
+                return Messages.REDO_OVERPAYS.reason(describe(added), describe(overpaid));
             }
         }
         return null;
@@ -94,7 +94,7 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
             if (sealed.hasCondition() || later.isRedone()) {
                 List<Payment> carried = releasedWithSign(later, 1, candidates);
                 if (!carried.isEmpty()) {
-                    return Say.REDO_PAYS_CARRIED.reason(describe(carried), later.store().run());
+                    return Messages.REDO_PAYS_CARRIED.reason(describe(carried), later.store().run());
                 }
             }
         }

@@ -22,7 +22,7 @@ import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.money.TransferTables.Due;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * The job that sends another job's sealed period. It has two steps: it copies the sealed amounts, and then enqueues
@@ -112,7 +112,7 @@ public record Release(JobStore releaseJob, JobStore sealedJob, Outbox outbox, St
         String sealedRun = sealedPeriod.run();
         Map<String, JobRow> rows = releaseJob.table().readPeriods(connection, List.of(releaseRun, sealedRun));
         if (!isBasedOn(rows.get(releaseRun), rows.get(sealedRun))) {
-            throw new NotCommittedException(Say.REDONE_IN_RELEASE.of(sealedRun), null);
+            throw new NotCommittedException(Messages.REDONE_IN_RELEASE.of(sealedRun), null);
         }
         Plan plan = Plan.of(rows.get(sealedRun));
         SealedLists.requireSeal(sealedRun, plan);

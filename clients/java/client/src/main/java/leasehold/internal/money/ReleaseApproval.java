@@ -8,8 +8,8 @@ import leasehold.internal.job.checks.Reporter;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.RedoCheck;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /**
  * Decides whether a finished period may be released: an operator must have dismissed its doubts, and the application
@@ -30,10 +30,10 @@ public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporte
         }
         String period = sealedPeriod.periodName();
         if (!plan.doubts().isEmpty() && !areDoubtsDismissed(reporter.reportNoObstacle(period))) {
-            return Say.RELEASE_IN_DOUBT.of(sealedPeriod.run());
+            return Messages.RELEASE_IN_DOUBT.of(sealedPeriod.run());
         }
         if (!approved.test(plan.toResult(period))) {
-            return Say.AWAITING_APPROVAL.of(sealedPeriod.run(), plan.seal());
+            return Messages.AWAITING_APPROVAL.of(sealedPeriod.run(), plan.seal());
         }
         return null;
     }
@@ -51,9 +51,9 @@ public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporte
             return null;
         }
         String period = sealedPeriod.periodName();
-        Reason reason = Say.REDO_IN_DOUBT.reason(newDoubts.get(0));
+        Reason reason = Messages.REDO_IN_DOUBT.reason(newDoubts.get(0));
         if (!areDoubtsDismissed(reporter.report(period, Reporter.Code.BLOCKED, reason.toString()))) {
-            return Say.RELEASE_IN_DOUBT.reason(sealedPeriod.run()).append("; " + reason.text()).toString();
+            return Messages.RELEASE_IN_DOUBT.reason(sealedPeriod.run()).append("; " + reason.text()).toString();
         }
         reporter.reportNoObstacle(period); // This takes the report back.
         return null;

@@ -14,7 +14,7 @@ import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.RowState;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** What each call of a release does before it turns to a period. It needs no lease. */
 public final class ReleasePreparation {
@@ -43,11 +43,11 @@ public final class ReleasePreparation {
             store.transactUnleased(connection -> outbox.lockSent(connection, release.transferKind(), List.of()));
         } catch (LeaseException error) {
             if (Dialect.isDenied(error.getCause())) {
-                throw Say.OUTBOX_DENIED.reason(store.run(), error.getMessage()).toException(error);
+                throw Messages.OUTBOX_DENIED.reason(store.run(), error.getMessage()).toException(error);
             }
             if (error.getCause() instanceof SQLException cause && OutboxTable.HELD.equals(cause.getSQLState())) {
                 failures.endPreparation();
-                throw Say.OUTBOX_HELD.reason(store.run(), release.transferKind()).toException(error);
+                throw Messages.OUTBOX_HELD.reason(store.run(), release.transferKind()).toException(error);
             }
             throw error;
         }

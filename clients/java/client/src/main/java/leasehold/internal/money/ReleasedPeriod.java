@@ -16,7 +16,7 @@ import leasehold.internal.link.Link;
 import leasehold.internal.money.ReleasedTables.Recorded;
 import leasehold.internal.money.TransferState.Bank;
 import leasehold.internal.money.TransferTables.Due;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** Reads what the releases of one sealed period have copied and paid, in a connection's open transaction. */
 record ReleasedPeriod(Connection connection, JobStore store, ReleasedTables tables) {
@@ -28,7 +28,7 @@ record ReleasedPeriod(Connection connection, JobStore store, ReleasedTables tabl
             return tables.readSeal(connection, store.run());
         }
         if (store.ofReleaseNote().readPeriod(connection) != null) {
-            Link.LOG.warn(Say.TRANSFERS_UNREADABLE.of(store.run()));
+            Link.LOG.warn(Messages.TRANSFERS_UNREADABLE.of(store.run()));
         }
         return null;
     }

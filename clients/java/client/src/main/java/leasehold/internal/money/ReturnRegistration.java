@@ -9,7 +9,7 @@ import java.util.Map;
 import leasehold.LeaseException;
 import leasehold.Outbox;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** Stores a notice that the bank has returned a payment, and enqueues its transfer. A Sender decides what it means. */
 public record ReturnRegistration(Connection connection, Outbox outbox, TransferTables tables) {
@@ -18,7 +18,7 @@ public record ReturnRegistration(Connection connection, Outbox outbox, TransferT
     /** If the reference is null or not a whole one, the payment is found by the bank's id. The reason may be null. */
     public void record(String givenReference, String bankId, String reason) throws SQLException {
         if (bankId == null || bankId.isBlank()) {
-            throw new IllegalArgumentException(Say.RETURN_WITHOUT_RECEIPT.of());
+            throw new IllegalArgumentException(Messages.RETURN_WITHOUT_RECEIPT.of());
         }
         boolean isWhole = givenReference != null && TransferNames.Name.parse(givenReference) != null;
         String reference = isWhole ? givenReference : findReference(givenReference, bankId);
@@ -53,7 +53,7 @@ public record ReturnRegistration(Connection connection, Outbox outbox, TransferT
                 }
             }
         }
-        throw new IllegalArgumentException(Say.RETURN_OF_UNKNOWN.of(quote(reference)));
+        throw new IllegalArgumentException(Messages.RETURN_OF_UNKNOWN.of(quote(reference)));
     }
 
     /** Returns the number under which the record has the payment that the notice is about. */
@@ -86,17 +86,18 @@ public record ReturnRegistration(Connection connection, Outbox outbox, TransferT
         String receipt = Wire.reason(bankId, TransferTables.RECEIPT_CHARACTERS);
         Map<String, Integer> payments = tables.findPayments(connection, receipt);
         if (payments.isEmpty()) {
-            throw new IllegalArgumentException(Say.RETURN_OF_UNKNOWN_ID.of(quote(givenReference), "'" + receipt + "'"));
+            throw new IllegalArgumentException(
+                    Messages.RETURN_OF_UNKNOWN_ID.of(quote(givenReference), "'" + receipt + "'"));
         }
         if (payments.size() > 1) {
-            throw new IllegalArgumentException(Say.RETURN_OF_SEVERAL.of("'" + receipt + "'"));
+            throw new IllegalArgumentException(Messages.RETURN_OF_SEVERAL.of("'" + receipt + "'"));
         }
         Map.Entry<String, Integer> only = payments.entrySet().iterator().next();
         return TransferNames.referenceOf(only.getKey(), only.getValue());
     }
 
     private static LeaseException oldSchemaError() {
-        return Say.RECORD_OUTDATED.reason("a return").toException();
+        return Messages.RECORD_OUTDATED.reason("a return").toException();
     }
 
     private static String shorten(String reason) {

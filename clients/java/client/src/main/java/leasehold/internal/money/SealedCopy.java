@@ -17,7 +17,7 @@ import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.ReleaseNote;
 import leasehold.internal.money.TransferTables.Due;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * A release's copy of a sealed list in leasehold_due, within one open transaction. The copy is what is compared with
@@ -28,7 +28,7 @@ record SealedCopy(Connection connection, TransferTables tables, JobStore sealedP
     void create(Set<String> comparedSeals) throws SQLException {
         List<String> copiedSeals = tables.readSeals(connection, run());
         if (plan.hasCurrency() && tables.hasOldSchema(connection)) {
-            throw Say.RECORD_OUTDATED.reason("a seal's currency").toException();
+            throw Messages.RECORD_OUTDATED.reason("a seal's currency").toException();
         }
         if (!copiedSeals.contains(plan.seal())) {
             SealedRows rows = requireSendableRows();
@@ -91,9 +91,9 @@ record SealedCopy(Connection connection, TransferTables tables, JobStore sealedP
             return;
         }
         if (!plan.isSealChecked() && rows.isAggregate()) {
-            throw Say.SEAL_BROKEN_OR_WRONG.reason(run(), rows.table).toException(UnsendableException::new);
+            throw Messages.SEAL_BROKEN_OR_WRONG.reason(run(), rows.table).toException(UnsendableException::new);
         }
-        throw Say.SEAL_BROKEN.reason(run(), rows.table).toException(UnsendableException::new);
+        throw Messages.SEAL_BROKEN.reason(run(), rows.table).toException(UnsendableException::new);
     }
 
     /** Throws unless each payee and amount of the copy can be sent. Returns their currencies, sorted. */

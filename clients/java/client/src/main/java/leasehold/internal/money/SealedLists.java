@@ -16,7 +16,7 @@ import leasehold.internal.job.seal.SealedRows;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.money.TransferTables.Due;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** Reads whom a sealed period pays, for the person who approves it. */
 public final class SealedLists {
@@ -41,20 +41,21 @@ public final class SealedLists {
         List<Payment> positives = all.stream().filter(payment -> payment.amount().signum() > 0).toList();
         List<Payment> negatives = all.stream().filter(payment -> payment.amount().signum() < 0).toList();
         List<String> doubts = plan.toResult(period).doubts();
-        List<String> warnings = plan.hasUncomparedCommits() ? List.of(Say.UNCOMPARED_COMMITS.of(job.run())) : List.of();
+        List<String> warnings =
+                plan.hasUncomparedCommits() ? List.of(Messages.UNCOMPARED_COMMITS.of(job.run())) : List.of();
         return new SealedList(period, plan.seal(), positives, negatives, preview, doubts, warnings);
     }
 
     static void requireSeal(String run, Plan plan) {
         if (plan.seal() == null) {
-            throw Say.UNSEALED.reason(run).toException(UnsendableException::new);
+            throw Messages.UNSEALED.reason(run).toException(UnsendableException::new);
         }
     }
 
     /** Throws unless the fault, which comes from {@link SealFaults}, is null. */
     static void requireNoFault(String run, String fault) {
         if (fault != null) {
-            throw Say.UNSENDABLE.reason(run, fault).toException(UnsendableException::new);
+            throw Messages.UNSENDABLE.reason(run, fault).toException(UnsendableException::new);
         }
     }
 
@@ -66,7 +67,7 @@ public final class SealedLists {
         String before = rows.digest(amounts);
         List<Due> list = Due.readAll(connection, amounts);
         if (!before.equals(plan.seal()) || !before.equals(rows.digest(amounts))) {
-            throw Say.SEAL_BROKEN.reason(store.run(), rows.table).toException(UnsendableException::new);
+            throw Messages.SEAL_BROKEN.reason(store.run(), rows.table).toException(UnsendableException::new);
         }
         list.forEach(due -> requireNoFault(store.run(), due.findFault()));
         return list;

@@ -29,7 +29,7 @@ import leasehold.internal.link.Wire;
 import leasehold.internal.money.TransferDecision.Answer;
 import leasehold.internal.money.TransferState.Bank;
 import leasehold.internal.money.TransferStep.Call;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** One attempt at a transfer: it reads the facts, and carries out the steps that {@link TransferDecision} gives. */
 public final class TransferAttempt {
@@ -40,16 +40,16 @@ public final class TransferAttempt {
     /** A lookup goes back this much further, because the bank's clock may be behind ours. */
     private static final long CLOCK_MARGIN_S = 300;
     private static final Map<TransferState, String> REASONS = Map.of(
-            TransferState.REFUSED, Say.TRANSFER_REFUSED.of(),
-            TransferState.RETURNED, Say.TRANSFER_RETURNED.of(),
-            TransferState.UNDECIDED, Say.TRANSFER_UNDECIDED.of(),
-            TransferState.DISPUTED, Say.TRANSFER_DISPUTED.of(),
-            TransferState.DIFFERS, Say.TRANSFER_DIFFERS.of(),
-            TransferState.HELD, Say.TRANSFER_HELD.of(),
-            TransferState.WITHHELD, Say.TRANSFER_WITHHELD.of(),
-            TransferState.DROPPED, Say.TRANSFER_CANCELLED.of(),
-            TransferState.WAITING, Say.TRANSFER_ENQUEUED_AGAIN.of(),
-            TransferState.FAILED, Say.TRANSFER_NOT_FROM_OUTBOX.of());
+            TransferState.REFUSED, Messages.TRANSFER_REFUSED.of(),
+            TransferState.RETURNED, Messages.TRANSFER_RETURNED.of(),
+            TransferState.UNDECIDED, Messages.TRANSFER_UNDECIDED.of(),
+            TransferState.DISPUTED, Messages.TRANSFER_DISPUTED.of(),
+            TransferState.DIFFERS, Messages.TRANSFER_DIFFERS.of(),
+            TransferState.HELD, Messages.TRANSFER_HELD.of(),
+            TransferState.WITHHELD, Messages.TRANSFER_WITHHELD.of(),
+            TransferState.DROPPED, Messages.TRANSFER_CANCELLED.of(),
+            TransferState.WAITING, Messages.TRANSFER_ENQUEUED_AGAIN.of(),
+            TransferState.FAILED, Messages.TRANSFER_NOT_FROM_OUTBOX.of());
 
     private static final class PayeeChangedException extends RuntimeException {
         PayeeChangedException(String message) {
@@ -73,7 +73,7 @@ public final class TransferAttempt {
     /** This stays set if {@code hold} throws, which tells its error from one of the Sender's own statements. */
     private boolean isInHold;
     /** The coordinator gets this text if the item is put off. It never quotes the application. */
-    private String reasonToWait = Say.HELD_WHILE_OPEN.of();
+    private String reasonToWait = Messages.HELD_WHILE_OPEN.of();
     /** This says which of the application's functions has failed, and where. It is null if none has. */
     private String failedCall;
 
@@ -119,9 +119,9 @@ public final class TransferAttempt {
             reason = reasonToWait;
             delayS = backoff(1, row.failures() - 1, DELAY_MAX_S);
         } else if (step.end() == TransferState.REFUSED && new BigDecimal(row.amount()).signum() < 0) {
-            reason = Say.AMOUNT_NEGATIVE.of();
+            reason = Messages.AMOUNT_NEGATIVE.of();
         } else if (step.end() == TransferState.DROPPED && decision.facts().coordinator().isStopped()) {
-            reason = Say.TRANSFER_STOPPED.of();
+            reason = Messages.TRANSFER_STOPPED.of();
         }
         boolean isDue = step.row() != null;
         return new TransferOutcome(step.end(), reason, delayS, row.payment(), isDue, report);
@@ -159,7 +159,7 @@ public final class TransferAttempt {
             throw new LeaseLostException(item + " has a successor", null);
         }
         if (hasOldSchema && options.keysLastS > 0) {
-            throw Say.RECORD_OUTDATED.reason("keysLast").toException();
+            throw Messages.RECORD_OUTDATED.reason("keysLast").toException();
         }
         if (options.payee != null && (row.state() != TransferState.SENT || transfer.hasNotices())) {
             requirePayee(plan.payeeColumn());
@@ -204,7 +204,7 @@ public final class TransferAttempt {
 
     private void requirePayee(String column) {
         if (column != null && !TransferNames.isSameColumn(column, options.payee)) {
-            throw new PayeeChangedException(Say.PAYEE_CHANGED.of(sealedPeriod.run(), column, options.payee));
+            throw new PayeeChangedException(Messages.PAYEE_CHANGED.of(sealedPeriod.run(), column, options.payee));
         }
     }
 

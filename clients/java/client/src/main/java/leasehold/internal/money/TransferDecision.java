@@ -15,7 +15,7 @@ import leasehold.internal.link.Wire;
 import leasehold.internal.money.TransferState.Bank;
 import leasehold.internal.money.TransferState.Verdict;
 import leasehold.internal.money.TransferStep.Call;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * Decides what a Sender does next with a transfer, as tests/clients/rules/transfers.txt says. Nothing here has an
@@ -161,7 +161,7 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
             return findDifference(unsent, "0").orElse(end(unsent, TransferState.DROPPED));
         }
         if (isStopped) {
-            return end(unsent.withDetail(Say.TRANSFER_STOPPED.of()), TransferState.DROPPED);
+            return end(unsent.withDetail(Messages.TRANSFER_STOPPED.of()), TransferState.DROPPED);
         }
         return call(row.state() == TransferState.HELD ? row : unsent, Call.HOLD);
     }
@@ -257,7 +257,7 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
         boolean needsMatchingId = !notice.isCertain() && (paid.receipt() != null || isUpheld(paid.payment() - 1));
         if (needsMatchingId && !paid.wasPaidWithId(notice.receipt())) {
             String paidId = Objects.toString(paid.receipt(), "none");
-            String detail = Say.RETURN_OF_OTHER_ID.of(notice.receipt(), paidId, notice.reason());
+            String detail = Messages.RETURN_OF_OTHER_ID.of(notice.receipt(), paidId, notice.reason());
             next = next.withState(TransferState.DISPUTED)
                     .withDetail(Wire.reason(detail, TransferTables.DETAIL_CHARACTERS));
         }
@@ -276,7 +276,7 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
             return end(row, TransferState.SENT);
         }
         // A booked difference keeps a detail, which makes the next release enqueue the transfer for a new comparison.
-        String detail = differsFromDue(row) ? Say.OTHER_AMOUNT_DUE.of(row.amount(), facts.due()) : null;
+        String detail = differsFromDue(row) ? Messages.OTHER_AMOUNT_DUE.of(row.amount(), facts.due()) : null;
         return findDifference(row, row.amount()).orElse(end(row.withDetail(detail), TransferState.SENT));
     }
 
@@ -292,14 +292,14 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
         String total = difference.toPlainString();
         String detail = describeAmounts(row, paid);
         if (CoordinatorRecord.UNKNOWN.equals(booked)) {
-            detail = Say.DIFFERENCE_PERHAPS_BOOKED.of(detail, total);
+            detail = Messages.DIFFERENCE_PERHAPS_BOOKED.of(detail, total);
         } else {
             BigDecimal unbooked = difference.subtract(new BigDecimal(Objects.toString(booked, "0")));
             if (unbooked.signum() == 0) {
                 return Optional.empty();
             }
             if (booked != null) {
-                detail = Say.DIFFERENCE_PARTLY_BOOKED.of(detail, total, booked, unbooked.toPlainString());
+                detail = Messages.DIFFERENCE_PARTLY_BOOKED.of(detail, total, booked, unbooked.toPlainString());
             }
         }
         return Optional.of(endWithDifference(row.withDetail(detail), total));
@@ -307,9 +307,9 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
 
     private String describeAmounts(TransferRow row, String paid) {
         if (facts.paidInOtherCurrency() != null) {
-            return Say.OTHER_AMOUNT_DUE.of(facts.paidInOtherCurrency(), row.describeAmount());
+            return Messages.OTHER_AMOUNT_DUE.of(facts.paidInOtherCurrency(), row.describeAmount());
         }
-        return Say.OTHER_AMOUNT_DUE.of(paid, facts.due());
+        return Messages.OTHER_AMOUNT_DUE.of(paid, facts.due());
     }
 
     private boolean differsFromDue(TransferRow row) {
@@ -321,7 +321,7 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
     }
 
     private static TransferStep refuseNegative(TransferRow row) {
-        return recordAs(row.withDetail(Say.AMOUNT_NEGATIVE.of()), TransferState.REFUSED);
+        return recordAs(row.withDetail(Messages.AMOUNT_NEGATIVE.of()), TransferState.REFUSED);
     }
 
     private static int signOf(String amount) {

@@ -4,7 +4,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * An entry of the catalogue. {@link Say} has all of them.
+ * An entry of the catalogue. {@link Messages} has all of them.
  *
  * @param code the code of its finding, or null for a plain phrase
  * @param template the text, with numbered holes such as {@code {0}}

@@ -24,7 +24,7 @@ public record Reason(String text, String code) {
     /** Reads what {@link #toString} has written, as in a stored plan. Only a code of the catalogue counts. */
     public static Reason parse(String written) {
         Matcher ending = ENDING.matcher(written);
-        if (ending.find() && Say.CODES.contains(ending.group(1))) {
+        if (ending.find() && Messages.CODES.contains(ending.group(1))) {
             return new Reason(written.substring(0, ending.start()), ending.group(1));
         }
         return plain(written);

@@ -20,8 +20,8 @@ import leasehold.internal.job.store.RowState;
 import leasehold.internal.job.store.TransactionScope;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /**
  * A step of Spring Batch in one attempt. Each of its transactions commits together with the step's position or, if its
@@ -193,7 +193,7 @@ public final class BatchStep {
             if (beginning != null && hasOtherWrites && hasOnlyEarlierItems) {
                 connection.rollback(beginning);
                 hasOtherWrites = false;
-                batch.addDoubt(Say.REPLAY_DIFFERS.reason("the step '" + name + "' read the items of an earlier "
+                batch.addDoubt(Messages.REPLAY_DIFFERS.reason("the step '" + name + "' read the items of an earlier "
                         + "attempt again, and what a processor or listener wrote in those chunks was rolled back. "
                         + "That can lose such writes only if the chunk size has changed"));
             }
@@ -267,7 +267,7 @@ public final class BatchStep {
          * item that is skipped again would stop the job for good, so a job that is not strict then goes on.
          */
         private void checkFailedWriter() {
-            Reason reason = Say.WRITER_REPEATS.reason(name);
+            Reason reason = Messages.WRITER_REPEATS.reason(name);
             boolean failsAtSamePlace = held.run().attempt() > 1 && !hasAdvanced;
             boolean hasFailedBefore = acceptsFailedWriter || failsAtSamePlace;
             boolean hasSkippedItem = writtenItems < mostItems;

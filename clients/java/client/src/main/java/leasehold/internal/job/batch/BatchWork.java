@@ -19,8 +19,8 @@ import leasehold.NotCommittedException;
 import leasehold.internal.job.chunks.OutputMonitor;
 import leasehold.internal.job.output.TableUsage;
 import leasehold.internal.job.store.HeldPeriod;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /** The Spring Batch jobs of one attempt: how they ended, and what they wrote beside their chunks. Thread-safe. */
 public final class BatchWork {
@@ -110,7 +110,7 @@ public final class BatchWork {
                 && names.stream().noneMatch(this::hasWritten);
         for (String step : names) {
             Throwable error = failedSteps.get(step);
-            Reason reason = Say.STEP_FAILED.reason(step, rootOf(error));
+            Reason reason = Messages.STEP_FAILED.reason(step, rootOf(error));
             if (!isOnlyDoubt) {
                 return new Failed(reason, error);
             }
@@ -199,7 +199,7 @@ public final class BatchWork {
         if (!skipped.isEmpty()) {
             var counts = new StringJoiner(", ");
             skipped.forEach((step, count) -> counts.add(count + " in the step '" + step + "'"));
-            all.add(Say.ITEMS_SKIPPED.reason(counts));
+            all.add(Messages.ITEMS_SKIPPED.reason(counts));
         }
         all.addAll(doubts);
         return all;
@@ -245,7 +245,7 @@ public final class BatchWork {
             return;
         }
         if (owner.isLenient() && !mayHaveDeletedOutput()) {
-            addDoubt(Say.REPLAY_DIFFERS.reason(fault));
+            addDoubt(Messages.REPLAY_DIFFERS.reason(fault));
         } else {
             owner.refuseSteps(fault);
         }

@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 import leasehold.internal.attempt.Checks.Source;
 import leasehold.internal.basis.FastDigest;
 import leasehold.internal.job.spec.JobSpec;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * The digests of what an attempt reads: first one of the guarded rows, then one of each watched query, and last one of
@@ -53,7 +53,7 @@ public final class BasisDigests {
         for (int index = 0; index < stored.size(); index++) {
             Source source = sources.get(index);
             if (!FastDigest.prefixOf(source.digest()).equals(FastDigest.prefixOf(stored.get(index)))) {
-                return Say.OTHER_DIGEST_FORM.of();
+                return Messages.OTHER_DIGEST_FORM.of();
             }
             if (!source.digest().equals(stored.get(index))) {
                 changed.add(source.name());

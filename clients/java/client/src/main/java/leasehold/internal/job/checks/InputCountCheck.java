@@ -10,8 +10,8 @@ import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /** Compares the rows of the earlier job's output with the counts at that job's finish. */
 final class InputCountCheck {
@@ -33,7 +33,7 @@ final class InputCountCheck {
                 store.transactUnleased(connection -> change.set(compare(spec, plan, input.count(connection))));
             }
         } catch (LeaseException error) {
-            Link.LOG.warn(Say.INPUT_UNCOUNTED.of(store.run(), spec.earlierJob(), error.getMessage()));
+            Link.LOG.warn(Messages.INPUT_UNCOUNTED.of(store.run(), spec.earlierJob(), error.getMessage()));
         }
         return change.get();
     }
@@ -43,7 +43,7 @@ final class InputCountCheck {
             Long recorded = earlier.rowCounts().get(entry);
             Long found = counts.get(entry);
             if (recorded != null && !recorded.equals(found)) {
-                return Say.INPUT_CHANGED.reason(spec.earlierJob(), recorded, entry.replace("\"", ""), found);
+                return Messages.INPUT_CHANGED.reason(spec.earlierJob(), recorded, entry.replace("\"", ""), found);
             }
         }
         return null;

@@ -16,8 +16,8 @@ import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.ReleaseNote;
 import leasehold.internal.job.store.RowState;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /**
  * Finds out whether a Sender's {@code record} writes into the job's output, as by marking a row as paid, so that a redo
@@ -63,7 +63,7 @@ public final class PaidMarksCheck {
         if (note.markedTables().isEmpty() || note.markedSince() == plan.firstFence()) {
             return null;
         }
-        return Say.PAID_MARKS_LOST.reason(String.join(", ", note.markedTables()));
+        return Messages.PAID_MARKS_LOST.reason(String.join(", ", note.markedTables()));
     }
 
     /** Returns null while the period is being redone. */
@@ -110,6 +110,6 @@ public final class PaidMarksCheck {
 
     /** A payment must be booked even if this login may not read the output. */
     private static void warn(JobStore period, RuntimeException error) {
-        Link.LOG.warn(Say.PAID_MARKS_UNSEEN.of(period.run(), error.toString().lines().findFirst().orElse("")));
+        Link.LOG.warn(Messages.PAID_MARKS_UNSEEN.of(period.run(), error.toString().lines().findFirst().orElse("")));
     }
 }

@@ -6,7 +6,7 @@ import java.util.regex.Pattern;
 import leasehold.LeaseException;
 import leasehold.internal.job.output.Output;
 import leasehold.internal.job.store.JobStore;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** Finds a column of the output that cannot hold a period's name such as 2026-11, because it has numbers. */
 public final class PeriodFormatCheck {
@@ -25,7 +25,7 @@ public final class PeriodFormatCheck {
         for (int index = 0; index < output.entries().size(); index++) {
             if (output.hasPeriodColumn(index) && refusesName(store, output, index)) {
                 String entry = '"' + output.entries().get(index) + '"';
-                return Say.PERIOD_FORMAT.of(entry, period, period.replace("-", ""));
+                return Messages.PERIOD_FORMAT.of(entry, period, period.replace("-", ""));
             }
         }
         return null;

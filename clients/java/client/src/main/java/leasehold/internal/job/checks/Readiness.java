@@ -6,7 +6,7 @@ import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.RowState;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * Says whether the earlier job has finished a period, and finds anything else for which the period must wait.
@@ -38,9 +38,9 @@ public record Readiness(String obstacle, String earlierJobDigest) {
             return new Readiness(null, digest);
         }
         if (row != null && row.is(RowState.Period.CLOSED)) {
-            return new Readiness(Say.EARLIER_CLOSED.of(spec.earlierJob()), null);
+            return new Readiness(Messages.EARLIER_CLOSED.of(spec.earlierJob()), null);
         }
-        return new Readiness(Say.EARLIER_UNFINISHED.of(spec.earlierJob()), null);
+        return new Readiness(Messages.EARLIER_UNFINISHED.of(spec.earlierJob()), null);
     }
 
     /** Returns a digest that changes when the period is redone. It is null if the row is null or not finished. */

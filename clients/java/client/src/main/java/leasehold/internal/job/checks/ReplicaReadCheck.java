@@ -14,8 +14,8 @@ import leasehold.internal.job.output.TableUsage;
 import leasehold.internal.job.spec.BasisSpec;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /** Finds protected tables that a job's code reads in another database than theirs, such as a replica. Thread-safe. */
 final class ReplicaReadCheck {
@@ -87,7 +87,7 @@ final class ReplicaReadCheck {
         }
         String advice = "Read in a chunk, or in a transaction that is not routed there. Or watch those rows, and name "
                 + "the job's replica";
-        return Say.READ_IN_REPLICA.reason(String.join(", ", tables), advice);
+        return Messages.READ_IN_REPLICA.reason(String.join(", ", tables), advice);
     }
 
     /** A watched table may be read in the declared replica, because the watched queries are compared there too. */

@@ -6,8 +6,8 @@ import java.util.Locale;
 import leasehold.LeaseException;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /** Tells the coordinator why a period that no lease holds is not being settled, so that operators see it. */
 public interface Reporter {
@@ -37,7 +37,7 @@ public interface Reporter {
         try {
             return send(period, data);
         } catch (LeaseException error) {
-            Link.LOG.warn(Say.REPORT_LOST.of("the period " + period, error.getMessage()));
+            Link.LOG.warn(Messages.REPORT_LOST.of("the period " + period, error.getMessage()));
             return Wire.object();
         }
     }

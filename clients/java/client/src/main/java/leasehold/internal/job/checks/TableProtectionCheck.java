@@ -15,8 +15,8 @@ import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.PartNote;
 import leasehold.internal.job.store.Plan;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /** Compares the tables that a period's chunks have used with those that its job protects and discards. */
 public record TableProtectionCheck(JobStore store, JobSpec spec) {
@@ -66,7 +66,7 @@ public record TableProtectionCheck(JobStore store, JobSpec spec) {
         if (suspects.isEmpty() || !usage.hasAllWrites()) {
             return null;
         }
-        return Say.UPDATED_APART.reason(String.join(", ", suspects));
+        return Messages.UPDATED_APART.reason(String.join(", ", suspects));
     }
 
     /**
@@ -86,7 +86,7 @@ public record TableProtectionCheck(JobStore store, JobSpec spec) {
         if (suspects.isEmpty()) {
             return null;
         }
-        return Say.UNDISCARDED_WRITE.reason(String.join(", ", suspects), "onStartOver");
+        return Messages.UNDISCARDED_WRITE.reason(String.join(", ", suspects), "onStartOver");
     }
 
     /**
@@ -110,7 +110,7 @@ public record TableProtectionCheck(JobStore store, JobSpec spec) {
     public String findOwnChange(TableUsage usage) {
         Set<String> both = new TreeSet<>(usage.writes());
         both.retainAll(spec.basis().watchedTables());
-        return both.isEmpty() ? "" : Say.OWN_CHANGE.of(String.join(", ", both));
+        return both.isEmpty() ? "" : Messages.OWN_CHANGE.of(String.join(", ", both));
     }
 
     private static boolean mayHaveTrigger(Connection connection, Set<String> tables) throws SQLException {

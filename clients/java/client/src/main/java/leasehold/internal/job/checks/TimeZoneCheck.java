@@ -19,8 +19,8 @@ import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.job.store.JobStore;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /**
  * Finds a watched query that compares an instant with a column that has no zone. The driver then chooses a zone, and
@@ -70,7 +70,7 @@ public final class TimeZoneCheck {
         if (ambiguous.isEmpty()) {
             return null;
         }
-        return Say.ZONE_MISMATCH.reason("a watched query compares the period's bounds with a column that has no "
+        return Messages.ZONE_MISMATCH.reason("a watched query compares the period's bounds with a column that has no "
                 + "zone, so it may cover other hours than the job pays. Name the zone of that column's values in the "
                 + "calendar's columnZone: " + ambiguous.get(0));
     }
@@ -81,7 +81,7 @@ public final class TimeZoneCheck {
             LocalDateTime received =
                     time.hasCalendar() ? time.spelled() : watchedDatabase.query(connection -> echo(time, connection));
             if (!isBound(received)) {
-                return Say.ZONE_MISMATCH.reason("the job's code passed the bound " + time.stamp().toLocalDateTime()
+                return Messages.ZONE_MISMATCH.reason("the job's code passed the bound " + time.stamp().toLocalDateTime()
                         + ", but Hibernate or the driver converted it to " + received + ", so the job covered other "
                         + "hours than its period's. columnZone must be the zone that they convert to. Give JPA each "
                         + "bound as withZoneSameInstant(ZoneId.systemDefault()).toLocalDateTime(), and redo the "

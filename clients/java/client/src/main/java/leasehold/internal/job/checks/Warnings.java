@@ -13,8 +13,8 @@ import leasehold.internal.attempt.TimeParameter;
 import leasehold.internal.job.output.TableUsage;
 import leasehold.internal.job.store.HeldPeriod;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /**
  * Tells operators why the amounts of an attempt that goes on may be wrong. In a sealed period, these warnings become
@@ -51,7 +51,7 @@ public final class Warnings {
         synchronized (reportedByCode) {
             List<Reason> doubts = new ArrayList<>(reportedByCode.values());
             if (hasCheckFailed) {
-                doubts.add(Say.PROTECTION_UNCHECKED.reason());
+                doubts.add(Messages.PROTECTION_UNCHECKED.reason());
             }
             return doubts;
         }
@@ -99,7 +99,7 @@ public final class Warnings {
             add(timeZones.findAmbiguousQuery());
         } catch (LeaseException error) {
             hasCheckFailed = true;
-            Link.LOG.warn(Say.TABLES_UNCHECKED.of(held.run(), error.getMessage()));
+            Link.LOG.warn(Messages.TABLES_UNCHECKED.of(held.run(), error.getMessage()));
         }
     }
 
@@ -112,10 +112,10 @@ public final class Warnings {
         watchedInName.removeIf(table -> !held.spec().basis().watchedWords().contains(table));
         tables.removeAll(watchedInName);
         if (!watchedInName.isEmpty()) {
-            report(Say.WATCHED_IN_NAME_ONLY.reason(String.join(", ", watchedInName)));
+            report(Messages.WATCHED_IN_NAME_ONLY.reason(String.join(", ", watchedInName)));
         }
         if (!tables.isEmpty()) {
-            add(Say.UNPROTECTED_READ.reason(String.join(", ", tables)));
+            add(Messages.UNPROTECTED_READ.reason(String.join(", ", tables)));
         }
     }
 

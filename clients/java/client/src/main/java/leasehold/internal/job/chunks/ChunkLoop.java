@@ -15,8 +15,8 @@ import leasehold.internal.job.store.TransactionScope;
 import leasehold.internal.job.store.Transactions;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /** The loop of one part: each call of the user's function commits together with the position that it returns. */
 public final class ChunkLoop<P> {
@@ -83,7 +83,7 @@ public final class ChunkLoop<P> {
                         (transaction, scope) -> runChunk(transaction, scope, monitor, lastState));
             } catch (RuntimeException | Error error) {
                 if (isTorn) {
-                    Link.LOG.warn(Say.CHUNK_TORN.of(lease));
+                    Link.LOG.warn(Messages.CHUNK_TORN.of(lease));
                     recordTear(error);
                 }
                 throw error;
@@ -132,7 +132,7 @@ public final class ChunkLoop<P> {
 
         boolean writesApart = !isLast && writesApart(transaction, scope);
         if (writesApart && !row.is(RowState.Part.WROTE_APART)) {
-            Link.LOG.warn(Say.CHUNK_WROTE_APART.of(lease));
+            Link.LOG.warn(Messages.CHUNK_WROTE_APART.of(lease));
         }
         probe.noteWrites(transaction.hasWrites());
         probe.noteTables(isLast);
@@ -140,7 +140,7 @@ public final class ChunkLoop<P> {
             probe.noteWritesApart();
         }
         if (!store.table().delete(connection, store.run(), markerKey())) {
-            throw new NotCommittedException(Say.CHUNK_AFTER_ROLLBACK.of(lease), null);
+            throw new NotCommittedException(Messages.CHUNK_AFTER_ROLLBACK.of(lease), null);
         }
 
         scope.mustCompare = !owner.defersComparison(isLast);
@@ -186,9 +186,9 @@ public final class ChunkLoop<P> {
         visited.add(before);
         if (visited.contains(after)) {
             if (owner.isStrict()) {
-                throw owner.refuseCycle(Say.POSITION_CYCLE.reason(part, Wire.reason(after, 100)));
+                throw owner.refuseCycle(Messages.POSITION_CYCLE.reason(part, Wire.reason(after, 100)));
             }
-            probe.noteRepeat(Say.POSITION_REPEATS.reason(part, Wire.reason(after, 100)));
+            probe.noteRepeat(Messages.POSITION_REPEATS.reason(part, Wire.reason(after, 100)));
         }
     }
 

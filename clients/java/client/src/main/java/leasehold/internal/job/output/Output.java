@@ -12,8 +12,8 @@ import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.jdbc.UntypedText;
 import leasehold.internal.job.calendar.PeriodSpan;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /**
  * The statements on the tables that a job declares as its output, for the rows of one period.
@@ -88,7 +88,7 @@ public record Output(List<String> entries, List<String> kept, PeriodSpan period)
             OutputEntry rows = OutputEntry.ofKept(entries, text, quoteOf(Dialect.of(connection)));
             long count = execute(connection, query, rows, text);
             if (count > 0) {
-                return Say.MUST_KEEP.reason(count, text);
+                return Messages.MUST_KEEP.reason(count, text);
             }
         }
         return null;

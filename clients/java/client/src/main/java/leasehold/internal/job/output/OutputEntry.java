@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
 import leasehold.internal.jdbc.ColumnTime;
 import leasehold.internal.job.calendar.Calendar;
 import leasehold.internal.job.calendar.PeriodSpan;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * The rows that an entry of a job's declared output stands for, as tests/clients/rules/outputs.txt decides.
@@ -61,7 +61,7 @@ public record OutputEntry(String table, String column, String condition, List<St
         List<String> key = namesIn(parts.group("parent"), quote);
         OutputEntry parents = rowsIn(earlier, tableOf(key));
         if (parents.values.isEmpty()) {
-            throw new IllegalArgumentException(Say.OUTPUT_WITHOUT_PARENT.of('"' + entry + '"'));
+            throw new IllegalArgumentException(Messages.OUTPUT_WITHOUT_PARENT.of('"' + entry + '"'));
         }
         String keys = "SELECT " + String.join(".", key) + " FROM " + parents.table + " WHERE " + parents.condition;
         return new OutputEntry(tableOf(names), null, path + " IN (" + keys + ")", parents.values);
@@ -82,7 +82,7 @@ public record OutputEntry(String table, String column, String condition, List<St
                 return new OutputEntry(rows.table, isKept, rows.condition, rows.values);
             }
         }
-        throw new IllegalArgumentException(Say.KEEP_INVALID.of('"' + kept + '"'));
+        throw new IllegalArgumentException(Messages.KEEP_INVALID.of('"' + kept + '"'));
     }
 
     /** Returns the rows of all entries of a table, whose name is given without a schema and in lower case. */
@@ -184,6 +184,6 @@ public record OutputEntry(String table, String column, String condition, List<St
     }
 
     private static IllegalArgumentException invalid(String entry) {
-        return new IllegalArgumentException(Say.OUTPUT_INVALID.of('"' + entry + '"', String.join(", :", VALUES)));
+        return new IllegalArgumentException(Messages.OUTPUT_INVALID.of('"' + entry + '"', String.join(", :", VALUES)));
     }
 }

@@ -15,7 +15,7 @@ import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.jdbc.Targets;
 import leasehold.internal.link.Link;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * The tables that transactions have read and written, without a schema and in lower case. The server's locks show them,
@@ -142,7 +142,7 @@ public record TableUsage(Set<String> reads, Set<String> writes) {
     }
 
     private static void logOnce(String job, String remedy) {
-        String message = Say.TABLES_UNSEEN.of(job, remedy == null ? "" : ": " + remedy);
+        String message = Messages.TABLES_UNSEEN.of(job, remedy == null ? "" : ": " + remedy);
         if (!LOGGED_JOBS.add(job)) {
             return;
         }

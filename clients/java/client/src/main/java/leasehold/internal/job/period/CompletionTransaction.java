@@ -24,8 +24,8 @@ import leasehold.internal.job.store.RowState;
 import leasehold.internal.job.store.TransactionScope;
 import leasehold.internal.job.store.Transactions;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /** The transaction that counts, seals and checks a period's output, and records the result. Its rows are frozen. */
 final class CompletionTransaction {
@@ -113,7 +113,7 @@ final class CompletionTransaction {
         }
         JobRow earlier = store.table().read(connection, spec.earlierRun()).get(JobStore.PERIOD);
         if (!work.basis.earlierJobDigest.equals(Readiness.digestOfFinish(earlier))) {
-            facts.note(Fact.UNREADY, Say.EARLIER_STARTED_OVER.reason(spec.earlierJob()));
+            facts.note(Fact.UNREADY, Messages.EARLIER_STARTED_OVER.reason(spec.earlierJob()));
         }
     }
 
@@ -122,7 +122,7 @@ final class CompletionTransaction {
         var rows = new SealedRows(connection, store.run(), spec.result().sealColumns(), spec.output());
         String fault = SealFaults.find(rows);
         if (fault != null) {
-            Link.LOG.error(Say.UNSENDABLE.of(work.run() + " cannot be released, because it", fault));
+            Link.LOG.error(Messages.UNSENDABLE.of(work.run() + " cannot be released, because it", fault));
         }
         return record.plan().withCheckedSeal(rows.digest(rows.amounts()), fault);
     }
@@ -137,7 +137,7 @@ final class CompletionTransaction {
             lostMarks = PaidMarksCheck.findLoss(connection, store, plan);
         }
         if (plan.startedOverBlind()) {
-            doubts.add(Say.BLIND_START_OVER.reason());
+            doubts.add(Messages.BLIND_START_OVER.reason());
         }
         return plan.withLostMarks(lostMarks).withDoubts(doubts);
     }
@@ -146,19 +146,19 @@ final class CompletionTransaction {
     private List<String> findDoctorCodes() {
         List<String> codes = new ArrayList<>();
         if (!spec.output().isDeclared() && !facts.canDiscard() && !spec.hasEarlierJob()) {
-            Link.LOG.info(Say.NO_OUTPUT.of(store.job()));
-            codes.add(Say.NO_OUTPUT.code());
+            Link.LOG.info(Messages.NO_OUTPUT.of(store.job()));
+            codes.add(Messages.NO_OUTPUT.code());
         }
         if (spec.hasSeal() && work.checks.isEmpty()) {
-            Link.LOG.info(Say.NO_CHECK.of(store.job()));
-            codes.add(Say.NO_CHECK.code());
+            Link.LOG.info(Messages.NO_CHECK.of(store.job()));
+            codes.add(Messages.NO_CHECK.code());
         }
         if (record.sumNotes().uncompared() && spec.basis().onlyWatches()) {
-            Link.LOG.info(Say.UNCOMPARED_COMMITS.of(store.job()));
-            codes.add(Say.UNCOMPARED_COMMITS.code());
+            Link.LOG.info(Messages.UNCOMPARED_COMMITS.of(store.job()));
+            codes.add(Messages.UNCOMPARED_COMMITS.code());
         }
         if (!spec.isRelease() && TableUsage.needsSetUp(store.job())) {
-            codes.add(Say.TABLES_UNSEEN.code());
+            codes.add(Messages.TABLES_UNSEEN.code());
         }
         return codes;
     }

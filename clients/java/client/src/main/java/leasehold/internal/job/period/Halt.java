@@ -8,8 +8,8 @@ import leasehold.Run;
 import leasehold.internal.job.rules.PeriodDecision.Cause;
 import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.job.store.HeldPeriod;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /**
  * Why an attempt cannot go on. It outlasts the exception, which the user's code or Spring Batch may swallow.
@@ -52,16 +52,16 @@ record Halt(Kind kind, Reason reason, boolean spoilsOutput) {
             case LOSS -> basisChanged(run, Reason.plain(cause + ". The next call starts over"));
             case BLOCK -> basisChanged(run, adviseOnBlock(held.spec(), cause));
             case KEEP -> basisChanged(run, reason);
-            case REFUTE -> Say.CHECK_FAILED.reason(run, cause).toException(CheckFailedException::new);
+            case REFUTE -> Messages.CHECK_FAILED.reason(run, cause).toException(CheckFailedException::new);
         };
     }
 
     /** A job that follows another may have sent money, so nobody should be told to undo its rows. */
     private static Reason adviseOnBlock(JobSpec spec, String cause) {
         if (spec.hasEarlierJob()) {
-            return Say.BASIS_CHANGED_AFTER_SENDING.reason(cause);
+            return Messages.BASIS_CHANGED_AFTER_SENDING.reason(cause);
         }
-        return Say.BASIS_CHANGED.reason(cause);
+        return Messages.BASIS_CHANGED.reason(cause);
     }
 
     private static LeaseException basisChanged(Run run, Reason reason) {

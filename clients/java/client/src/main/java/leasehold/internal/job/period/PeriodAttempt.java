@@ -6,8 +6,8 @@ import leasehold.LeaseException;
 import leasehold.Run;
 import leasehold.internal.attempt.RunAttempt;
 import leasehold.internal.job.checks.Reporter;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /**
  * One grant of a period's run. It has four steps, which run on the caller's thread:
@@ -83,7 +83,7 @@ final class PeriodAttempt {
      * the error to throw. The argument says what the coordinator knows of the period.
      */
     LeaseException refuseLostRecord(String known) {
-        Reason reason = Say.RECORD_LOST.reason(known);
+        Reason reason = Messages.RECORD_LOST.reason(known);
         ending.failForGood(beginning::takeOver, reason);
         return Reporter.notBegun(run, reason);
     }

@@ -19,8 +19,8 @@ import leasehold.internal.job.store.PeriodRecord;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.RowState;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /** An attempt's first step: it takes the record over, compares it with the present, and begins or continues. */
 final class PeriodBeginning {
@@ -51,7 +51,7 @@ final class PeriodBeginning {
         }
         if (spec.isRelease() && wasBegunByEarlierCode()) {
             run.release();
-            throw call.reporter().refuse(call.periodName(), run, Say.SENT_BY_EARLIER_CODE.reason());
+            throw call.reporter().refuse(call.periodName(), run, Messages.SENT_BY_EARLIER_CODE.reason());
         }
         Readiness earlierJob = Readiness.ofEarlierJob(store, spec);
         gatherFacts(earlierJob);
@@ -131,13 +131,13 @@ final class PeriodBeginning {
         if (decision.cause() == Cause.FOREIGN) {
             run.release();
             call.reporter().tryToReport(call.periodName(), Reporter.Code.FOREIGN, reason.toString());
-            throw Say.FOREIGN_ROWS_REFUSAL.reason(run, reason).toException();
+            throw Messages.FOREIGN_ROWS_REFUSAL.reason(run, reason).toException();
         }
         if (decision.is(Action.BEGIN)) {
             work.resetRecord();
             // Only from here on does leasectl find this period's plan when it starts the earlier job over.
             if (!earlierJob.equals(Readiness.ofEarlierJob(store, spec))) {
-                return ending.leaveWaiting(Say.EARLIER_STARTED_OVER.reason(spec.earlierJob()));
+                return ending.leaveWaiting(Messages.EARLIER_STARTED_OVER.reason(spec.earlierJob()));
             }
         } else if (decision.is(Action.CONTINUE) && !work.facts.has(Fact.CHANGED)) {
             Link.LOG.info("{} continues after {}", run, record.describe());

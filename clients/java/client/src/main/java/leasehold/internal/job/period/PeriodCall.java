@@ -27,7 +27,7 @@ import leasehold.internal.job.store.PeriodRecord;
 import leasehold.internal.job.store.RowState;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /** A call of a job for one period. It finds out whether there is anything to do, and makes the attempts. */
 public record PeriodCall(JobStore store, JobSpec spec, Reporter reporter, Shutdown shutdown, RunStarter starter) {
@@ -108,7 +108,7 @@ public record PeriodCall(JobStore store, JobSpec spec, Reporter reporter, Shutdo
     /** Decides from the record, so that a waiting period freezes no rows. Returns null if it needs an attempt. */
     private JobOutcome decideWithoutLease(PeriodRecord record) {
         if (record.period != null && store.isLeftOver()) {
-            throw reporter.refuse(periodName(), store.run(), Say.RECORD_LEFT_OVER.reason());
+            throw reporter.refuse(periodName(), store.run(), Messages.RECORD_LEFT_OVER.reason());
         }
         if (record.is(RowState.Period.FINISHED)) {
             return JobOutcome.ALREADY_FINISHED;
@@ -149,7 +149,7 @@ public record PeriodCall(JobStore store, JobSpec spec, Reporter reporter, Shutdo
     private JobOutcome awaitDueTime(OffsetDateTime coordinatorTime) {
         Duration remaining = Duration.between(coordinatorTime, spec.period().end().plus(spec.schedule().delay()));
         if (remaining.compareTo(CLOCK_SKEW_MAX) > 0) {
-            String reason = Say.CLOCK_AHEAD.of(remaining.toSeconds());
+            String reason = Messages.CLOCK_AHEAD.of(remaining.toSeconds());
             Link.LOG.warn("{} does not begin, because {}", store.run(), reason);
             return reportWaiting(reason);
         }
@@ -200,7 +200,7 @@ public record PeriodCall(JobStore store, JobSpec spec, Reporter reporter, Shutdo
             return JobOutcome.STOPPED;
         }
         if (!stateIn(refusal).equals("finished")) {
-            throw new LeaseException(Say.NEEDS_OPERATOR.of(store.run()), refusal);
+            throw new LeaseException(Messages.NEEDS_OPERATOR.of(store.run()), refusal);
         }
         if (store.markFinished()) {
             return JobOutcome.ALREADY_FINISHED;
@@ -211,7 +211,7 @@ public record PeriodCall(JobStore store, JobSpec spec, Reporter reporter, Shutdo
         }
         // The run stays finished. The record remembers, because the coordinator forgets the run after 30 days.
         store.mark(RowState.Period.MUST_START_OVER);
-        throw reporter.refuse(periodName(), store.run(), Say.FINISHED_IN_COPY.reason(finishedIn, database));
+        throw reporter.refuse(periodName(), store.run(), Messages.FINISHED_IN_COPY.reason(finishedIn, database));
     }
 
     private JsonNode tellWhyItWaits(String reason) {

@@ -17,8 +17,8 @@ import leasehold.internal.job.store.PartNote;
 import leasehold.internal.job.store.PeriodRecord;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.RowState;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /** An attempt's third step: once the code has returned, it makes the period complete if all work is there and sound. */
 final class PeriodCompletion {
@@ -48,7 +48,7 @@ final class PeriodCompletion {
         boolean mustClosePin = runAttempt.checks.compareAtClose();
         List<Reason> unreported = new ArrayList<>(work.batch().doubts());
         if (mustClosePin && !work.basis.hasSameGuardedRows(record.period.basis())) {
-            unreported.add(Say.ROWS_UNCOMPARED.reason());
+            unreported.add(Messages.ROWS_UNCOMPARED.reason());
         }
         List<Reason> doubts = new ArrayList<>(work.warnings.toDoubts());
         doubts.addAll(unreported);
@@ -126,10 +126,10 @@ final class PeriodCompletion {
                 () -> runAttempt.checks.conclude(Set.of(Moment.Fact.ENCLOSED)));
         if ("changed".equals(verdict)) {
             record.markOutdated();
-            throw work.halts.raiseAndSpoil(Halt.Kind.LOSS, Say.CHANGED_WITHOUT_TRIGGER.reason());
+            throw work.halts.raiseAndSpoil(Halt.Kind.LOSS, Messages.CHANGED_WITHOUT_TRIGGER.reason());
         }
         if (verdict == null) {
-            throw new NotCommittedException(Say.ROWS_NOT_COMPARED.of(work.run()), null);
+            throw new NotCommittedException(Messages.ROWS_NOT_COMPARED.of(work.run()), null);
         }
     }
 

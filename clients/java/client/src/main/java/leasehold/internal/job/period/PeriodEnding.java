@@ -14,8 +14,8 @@ import leasehold.internal.job.store.PeriodRecord;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /** An attempt's last step: it finishes, releases or fails the run. {@link FailureEnding} follows an exception. */
 record PeriodEnding(PeriodCall call, Run run, RunAttempt runAttempt) {
@@ -78,10 +78,10 @@ record PeriodEnding(PeriodCall call, Run run, RunAttempt runAttempt) {
     static Reason describeWritesOutside(PeriodWork work) {
         String step = work.batch().findUnfollowedStep();
         if (step == null) {
-            return Say.OUTSIDE_CHUNKS.reason(
+            return Messages.OUTSIDE_CHUNKS.reason(
                     "Write the output in inChunks or step, and write nothing before an early return");
         }
-        return Say.OUTSIDE_CHUNKS.reason("Give the step '" + step + "' the transaction manager of the job's "
+        return Messages.OUTSIDE_CHUNKS.reason("Give the step '" + step + "' the transaction manager of the job's "
                 + "output, or name the step's manager as the job's transactionManager");
     }
 
@@ -103,7 +103,7 @@ record PeriodEnding(PeriodCall call, Run run, RunAttempt runAttempt) {
         }
         List<Reason> reports = new ArrayList<>(unreportedDoubts);
         if (plan.startedOverBlind()) {
-            reports.add(Say.BLIND_START_OVER.reason());
+            reports.add(Messages.BLIND_START_OVER.reason());
         }
         reports.addAll(plan.inputDoubts());
         return reports;

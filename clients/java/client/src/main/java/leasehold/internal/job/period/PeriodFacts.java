@@ -12,8 +12,8 @@ import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.PartNote;
 import leasehold.internal.job.store.PeriodRecord;
 import leasehold.internal.job.store.RowState;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /** The facts that an attempt has found for {@link PeriodDecision}, each with its reason. Not thread-safe. */
 final class PeriodFacts {
@@ -88,7 +88,7 @@ final class PeriodFacts {
         PartNote noted = record.sumNotes();
         boolean isOutputEmpty = !counts.isEmpty() && counts.values().stream().allMatch(count -> count == 0);
         if (isOutputEmpty && noted.wrote() && !noted.hasRows()) {
-            note(Fact.UNSEEN, Say.OUTPUT_UNSEEN.reason(String.join(", ", counts.keySet())));
+            note(Fact.UNSEEN, Messages.OUTPUT_UNSEEN.reason(String.join(", ", counts.keySet())));
         }
     }
 
@@ -119,10 +119,10 @@ final class PeriodFacts {
                 Reason.plain("version " + storedVersion + " has begun it, and this host has version " + version);
             case EMPTY -> reasons.get(Fact.EMPTY);
             case FOREIGN -> reasons.get(Fact.ROWS);
-            case MIXED -> reasons.getOrDefault(Fact.MIXED, Say.MARKED_TO_DISCARD.reason());
+            case MIXED -> reasons.getOrDefault(Fact.MIXED, Messages.MARKED_TO_DISCARD.reason());
             case UNTRUSTED -> Reason.plain("it has writes without a position, as those of a Batch step are");
             case GONE -> reasons.get(Fact.GONE);
-            case VERSION -> Say.VERSION_CHANGED.reason(storedVersion, version);
+            case VERSION -> Messages.VERSION_CHANGED.reason(storedVersion, version);
             case STEPS -> reasons.get(Fact.STEPS);
             case BASIS -> reasons.get(has(Fact.UNREADY) ? Fact.UNREADY : Fact.CHANGED);
             case UNSEEN -> reasons.get(Fact.UNSEEN);
@@ -149,7 +149,7 @@ final class PeriodFacts {
             reasons.put(Fact.MIXED, Reason.plain("an operator has started it over"));
         } else if (record.plan().isOutdated()) {
             facts.add(Fact.OUTDATED);
-            reasons.put(Fact.MIXED, Say.CHANGED_WHILE_RUNNING.reason());
+            reasons.put(Fact.MIXED, Messages.CHANGED_WHILE_RUNNING.reason());
         }
     }
 
@@ -165,7 +165,7 @@ final class PeriodFacts {
         Map<String, Long> reversed = record.plan().reversedRows();
         for (String entry : counts.keySet()) {
             if (counts.get(entry) > reversed.getOrDefault(entry, 0L)) {
-                return Say.FOREIGN_ROWS.reason(entry, counts.get(entry) + " rows");
+                return Messages.FOREIGN_ROWS.reason(entry, counts.get(entry) + " rows");
             }
         }
         return null;

@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import leasehold.internal.job.output.OutputEntry;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * Finds why a sealed list cannot be sent, as tests/clients/rules/seals.txt says. Each method describes the first fault
@@ -70,29 +70,29 @@ public final class SealFaults {
     /** Checks the text and the amount of a payee who is in the list {@code count} times. */
     public static String findInEntry(String payee, long count, String amount) {
         if (payee == null || payee.isEmpty()) {
-            return Say.PAYEE_MISSING.of(amount);
+            return Messages.PAYEE_MISSING.of(amount);
         }
         if (!PAYEE.matcher(payee).matches() || Wire.utf8(payee).length > PAYEE_BYTES) {
-            return Say.PAYEE_UNUSABLE.of(quote(payee), PAYEE_BYTES);
+            return Messages.PAYEE_UNUSABLE.of(quote(payee), PAYEE_BYTES);
         }
         if (count == 0) {
-            return Say.PAYEE_UNLISTED.of(payee);
+            return Messages.PAYEE_UNLISTED.of(payee);
         }
         if (count > 1) {
-            return Say.PAYEE_REPEATED.of(count, payee);
+            return Messages.PAYEE_REPEATED.of(count, payee);
         }
         if (amount == null) {
-            return Say.AMOUNT_MISSING.of(payee);
+            return Messages.AMOUNT_MISSING.of(payee);
         }
         boolean isPlain = AMOUNT.matcher(amount).matches() && amount.length() <= AMOUNT_CHARACTERS;
-        return isPlain ? null : Say.AMOUNT_INVALID.of(quote(amount), payee);
+        return isPlain ? null : Messages.AMOUNT_INVALID.of(quote(amount), payee);
     }
 
     private String findInFormula() throws SQLException {
         Map<String, String> columns = new TreeMap<>();
         sealed.readColumnNames().forEach(name -> columns.put(name.toLowerCase(Locale.ROOT), name));
         if (formula.takesOnlyOthers(sealed.table, columns.keySet(), new AmountFormula(sealed.payee))) {
-            return Say.AMOUNT_OF_OTHERS.of();
+            return Messages.AMOUNT_OF_OTHERS.of();
         }
         String fault = findInList();
         if (fault != null || !sealed.isAggregate()) {
@@ -124,13 +124,13 @@ public final class SealFaults {
             String currency = Objects.toString(row.get(0), "");
             String payee = row.get(1);
             if (!currency.matches("[A-Za-z0-9_]{1,12}")) {
-                return Say.CURRENCY_UNUSABLE.of(quote(currency), payee);
+                return Messages.CURRENCY_UNUSABLE.of(quote(currency), payee);
             }
             if (payee != null && !PAYEE.matcher(payee).matches()) {
                 return findInEntry(payee, 1, null);
             }
         }
-        return rows.size() > CURRENCIES_MAX ? Say.CURRENCIES_MANY.of(CURRENCIES_MAX) : null;
+        return rows.size() > CURRENCIES_MAX ? Messages.CURRENCIES_MANY.of(CURRENCIES_MAX) : null;
     }
 
     /** MySQL writes six digits of a FLOAT. That is right for 12.34, but turns 1234567 into 1234570. */
@@ -140,7 +140,7 @@ public final class SealFaults {
         }
         List<String> row = selectFirst("SELECT CAST(sealed_value AS DECIMAL(65, 2)), sealed_payee, sealed_amount "
                 + "FROM (" + sealed.listingWithValues() + ") sealed" + HAS_LOST_DIGITS);
-        return row == null ? null : Say.AMOUNT_ROUNDED.of(row.get(0), row.get(1), row.get(2));
+        return row == null ? null : Messages.AMOUNT_ROUNDED.of(row.get(0), row.get(1), row.get(2));
     }
 
     /** Each payee of the rows must be in the list exactly once, with an amount. */
@@ -169,7 +169,7 @@ public final class SealFaults {
         String isFaulty = required.isEmpty() ? joinIsMissing(terms, " AND ") : joinIsMissing(required, " OR ");
         String payee = sealed.text(sealed.payee);
         List<String> row = selectFirst("SELECT " + payee + FROM_ROWS + " AND (" + isFaulty + ") LIMIT 1");
-        return row == null ? null : Say.TERM_MISSING.of(row.get(0));
+        return row == null ? null : Messages.TERM_MISSING.of(row.get(0));
     }
 
     private String joinIsMissing(List<AmountFormula.Term> terms, String operator) {
@@ -194,7 +194,7 @@ public final class SealFaults {
         for (String name : formula.bareNames().stream().filter(amountColumns::containsKey).toList()) {
             Difference found = findDifference(sealed.text(amountColumns.get(name)));
             if (found != null) {
-                return Say.COLUMN_BARE.of(quote(found.lowest), quote(found.highest), name, found.payee);
+                return Messages.COLUMN_BARE.of(quote(found.lowest), quote(found.highest), name, found.payee);
             }
         }
         return null;
@@ -211,7 +211,7 @@ public final class SealFaults {
             String value = "upper(trim(" + sealed.text(sealed.expressionOf(column)) + "))";
             Difference found = isNamedCurrency ? findDifference(value) : findDifferentCodes(value);
             if (found != null) {
-                return Say.CURRENCIES_MIXED.of(quote(found.lowest), quote(found.highest), found.payee, column);
+                return Messages.CURRENCIES_MIXED.of(quote(found.lowest), quote(found.highest), found.payee, column);
             }
         }
         return null;

@@ -7,7 +7,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import leasehold.LeaseException;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Link;
-import leasehold.internal.text.Say;
+import leasehold.internal.text.Messages;
 
 /**
  * Names the database that a job is in; messages call that its {@code place}. A dump that is restored over the database
@@ -30,7 +30,7 @@ public final class DatabaseIdentity {
         try {
             store.transactUnleased(connection -> identity.set(store.table().findPlace(connection)));
         } catch (LeaseException error) {
-            Link.LOG.warn(Say.PLACE_UNKNOWN.of(error.getMessage()));
+            Link.LOG.warn(Messages.PLACE_UNKNOWN.of(error.getMessage()));
         }
         return identity.get();
     }

@@ -13,8 +13,8 @@ import leasehold.LeaseScope;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /**
  * What a period has committed, as the database of its output records it. Each write names the fence that it expects, so
@@ -273,6 +273,6 @@ public record JobStore(JobHooks hooks, JobTable table, Transactions transactions
     }
 
     public LeaseLostException takenOverError(long fence) {
-        return new LeaseLostException(Say.RECORD_TAKEN_OVER.of(run, fence, JobTable.NAME), null);
+        return new LeaseLostException(Messages.RECORD_TAKEN_OVER.of(run, fence, JobTable.NAME), null);
     }
 }

@@ -23,8 +23,8 @@ import leasehold.internal.job.seal.SealedRows;
 import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.job.spec.ReleaseHooks;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
-import leasehold.internal.text.Say;
 
 /**
  * Says how a period is being settled, and what came of it. It is stored as JSON in the period's row, where the other
@@ -245,7 +245,7 @@ public final class Plan {
 
     /** Tells whether a job without a guard has committed chunks without comparing its watched queries. */
     public boolean hasUncomparedCommits() {
-        return StoredJson.textsIn(json.path("lacks")).contains(Say.UNCOMPARED_COMMITS.code());
+        return StoredJson.textsIn(json.path("lacks")).contains(Messages.UNCOMPARED_COMMITS.code());
     }
 
     /** Records the codes of the findings that {@code leasectl doctor} reports for the job. */
@@ -324,7 +324,7 @@ public final class Plan {
     public PeriodResult toResult(String period) {
         List<String> doubts = StoredJson.textsIn(json.path("doubts"));
         if (sealFault() != null) {
-            doubts.add(Say.CANNOT_RELEASE.of(sealFault()));
+            doubts.add(Messages.CANNOT_RELEASE.of(sealFault()));
         }
         Map<String, Long> rows = new HashMap<>(StoredJson.countsIn(toPublishedResult().path("rows")));
         return new PeriodResult(period, seal(), version(), rows, totals(), doubts, acceptedChanges());

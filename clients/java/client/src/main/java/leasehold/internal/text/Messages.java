@@ -1,7 +1,7 @@
 package leasehold.internal.text;
 
 /** Written by tools/findings/generate.py from findings/. Do not edit. */
-public interface Say {
+public interface Messages {
     Message NAME_TAKEN = new Message("name_taken", "the name {0} belongs to a job in the database {1}, and {2} has no record of that job. If it is a copy, such as staging, stop its job, which would pay again under any name. Give this job another name only if it is another application's. If the other job is gone for good, free its name with leasectl retire");
     Message SUCCESSOR_MISSING = new Message("successor_missing", "its row now names {0}, which the store does not have");
     Message SUCCESSOR_ALIKE = new Message("successor_missing", "its row now names {0}, which may be the same file in this store");
