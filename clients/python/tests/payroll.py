@@ -1,6 +1,8 @@
 """A job that copies `earning` to `payout`, its release, and a bank, in the kit. Payroll.java is the same in Java."""
 
 import contextlib
+import datetime
+import json
 
 import leasehold
 import leasehold.testing
@@ -79,6 +81,37 @@ class Payroll:
     def edit_record(self, change, *values, job="pay"):
         update = f"UPDATE leasehold_test_job SET {change} WHERE part = '' AND run = %s"
         self.query(update, *values, self.stored(f"{KIND}/{job}/{JUNE}"))
+
+    def record(self, run=f"pay/{JUNE}"):
+        """The state and the JSON of a period's row in the job's table, or of a calendar's."""
+        query = "SELECT state, last_position FROM leasehold_test_job WHERE part = '' AND run = %s"
+        ((state, text),) = self.query(query, self.stored(f"{KIND}/{run}"))
+        return state, json.loads(text or "{}")
+
+    def ending(self, run=f"pay/{JUNE}"):
+        """The state of the run's lease, and the code of its last failure."""
+        lease = self.kit.lease(KIND, run)
+        return lease.state, lease._code
+
+    def listen(self, verb):
+        """Returns a list that gets the data of each later command with that verb."""
+        commands, apply = [], self.kit._coordinator.apply
+
+        def listening(kind, its_verb, name, data, *more):
+            if its_verb == verb:
+                commands.append(data)
+            return apply(kind, its_verb, name, data, *more)
+
+        self.kit._coordinator.apply = listening
+        return commands
+
+    def answer_reports_with(self, **members):
+        """Adds what only the real coordinator would know to the kit's answers."""
+        decide = self.kit._coordinator._of_period
+        self.kit._coordinator._of_period = lambda *command: decide(*command) | members
+
+    def set_day(self, day):
+        self.kit.set_time(datetime.datetime.fromisoformat(f"{day}T00:00+00:00"))
 
     def stored(self, run):
         return self.kit._backend.job_prefix + run

@@ -197,3 +197,39 @@ def test_redo__needs_a_new_approval_and_pays_nobody_again(payroll):
     assert payroll.send() == "gone=3 late=40 more=2 new=5 same=1"
     listed = [payroll.kit.lease("transfers", f"{KIND}/pay/{JUNE}/{payee}")._code for payee in ("more", "gone", "same")]
     assert listed == ["differs", "differs", None]
+
+
+@pytest.mark.parametrize(
+    ("earnings", "refusal"), [(TWICE, "has 2 rows for the payee 'ann'"), ("ann many", "no plain decimal number")]
+)
+def test_list_that_cannot_be_sent__is_not_shown_to_an_approver(payroll, earnings, refusal):
+    payroll.seal(earnings)
+    with pytest.raises(leasehold.Unsendable, match=refusal):
+        payroll.client.sealed_list("pay", JUNE)
+    assert refusal in payroll.release() and payroll.ending(f"send/{JUNE}") == ("free", "unsendable")
+
+
+def test_period_without_a_seal__has_no_list(payroll):
+    payroll.settle()
+    with pytest.raises(leasehold.Unsendable, match="finished without a seal"):
+        payroll.client.sealed_list("pay", JUNE)
+
+
+def test_release__publishes_what_it_has_enqueued(payroll):
+    seal = payroll.seal("ann 1; bo 2; cy 0")
+    payroll.release()
+    transfers = {"kind": "transfers", "prefix": f"{KIND}/pay/{JUNE}/", "count": 2, "last": "cy"}
+    result = payroll.kit.lease(KIND, f"send/{JUNE}").result
+    assert result == {"version": 0, "totals": {"amount": "3"}, "transfers": transfers}
+    assert payroll.kit.lease("transfers", f"{KIND}/pay/{JUNE}/bo").payload == {"amount": "2", "seal": seal}
+
+
+def test_redo__enqueues_no_payee_who_is_paid_except_the_last(payroll):
+    payroll.seal("ann 1; bo 2; cy 3")
+    payroll.release()
+    payroll.send()
+    payroll.start_over()
+    payroll.seal("ann 1; bo 20; cy 3")
+    payroll.release()
+    states = [payroll.kit.state("transfers", f"{KIND}/pay/{JUNE}/{payee}") for payee in ("ann", "bo", "cy")]
+    assert states == ["finished", "ready", "ready"]

@@ -1,0 +1,192 @@
+"""What a Sender refuses, and what it tells the coordinator. test_transfers.py has its decisions."""
+
+import socket
+import urllib.error
+
+import pytest
+from payroll import JUNE, KIND
+
+import leasehold
+
+REFERENCE = f"{KIND}/pay/{JUNE}/ann"
+
+
+@pytest.fixture
+def released(payroll):
+    payroll.seal("ann 70")
+    payroll.release()
+    return payroll
+
+
+def stored(payroll, columns):
+    return payroll.query(f"SELECT {columns} FROM leasehold_test_transfer")[0]
+
+
+def reason(payroll):
+    return payroll.kit.lease("transfers", REFERENCE).reason
+
+
+def drop_newer_columns(payroll):
+    for column in ("currency", "payment", "keyed_at", "verdict", "noticed"):
+        payroll.query(f"ALTER TABLE leasehold_test_transfer DROP COLUMN {column}")
+
+
+def test_item_that_no_release_has_enqueued__is_dead(payroll):
+    payroll.client.request("transfers", "a/b/c")
+    assert (payroll.send(), payroll.kit.state("transfers", "a/b/c")) == ("", "dead")
+
+
+@pytest.mark.parametrize("answer", ["", False, True])
+def test_hold_without_a_reason_or_none__lets_nothing_be_sent(released, answer):
+    assert released.send(hold=lambda *_: answer) == ""
+    assert "hold returns a reason" in stored(released, "detail")[0]
+
+
+def test_record_that_has_not_run_yet__does_not_count_as_booked(released):
+    def record(*_):
+        yield
+
+    assert (released.send(record=record), stored(released, "state")) == ("ann=70", ["confirmed"])
+
+
+def test_coroutine__is_awaited_for_its_receipt(released):
+    async def send(_):
+        return "r-1"
+
+    released.send(send)
+    assert stored(released, "state, receipt") == ["sent", "r-1"]
+
+
+def test_text_of_an_error__stays_in_the_applications_database(released):
+    def send(_):
+        raise OSError("account 110-234")
+
+    released.send(send)
+    assert stored(released, "detail, sends, failures") == ["OSError: account 110-234", 1, 1]
+    assert reason(released).startswith("send raised OSError at") and "110-234" not in reason(released)
+
+
+@pytest.mark.parametrize("error", [leasehold.TransferRefused(), leasehold.BankUnavailable(new_key=True)], ids=repr)
+def test_find__can_neither_refuse_a_transfer_nor_change_its_key(released, error):
+    def find(_):
+        raise error
+
+    assert (released.send(find=find), stored(released, "state, key_number, sends")) == ("", ["unsent", 0, 0])
+
+
+def test_record_that_changes_during_the_call__is_not_overwritten(released):
+    def send(_):
+        released.query("UPDATE leasehold_test_transfer SET state = 'undecided'")
+        raise leasehold.TransferRefused
+
+    released.send(send)
+    assert stored(released, "state") == ["undecided"] and "another has changed the record" in reason(released)
+
+
+def test_table_of_an_earlier_release__sends_but_refuses_what_needs_its_newer_columns(released):
+    drop_newer_columns(released)
+    assert released.send(keys_last=600) == "" and reason(released).endswith("[record_outdated]")
+    assert released.send() == "ann=70"
+    for reference in (REFERENCE, None):
+        with pytest.raises(leasehold.LeaseError, match="a return needs the newer columns"):
+            released.notice(reference, "r-1")
+    released.start_over()
+    released.seal("ann 70", currency="currency")
+    with pytest.raises(leasehold.LeaseError, match="a seal's currency needs the newer columns"):
+        released.release()
+
+
+@pytest.mark.parametrize("receipt", [None, " "])
+def test_return_without_an_id__is_refused(released, receipt):
+    released.send()
+    with pytest.raises(ValueError, match="needs the bank's id"):
+        released.notice(REFERENCE, receipt)
+
+
+@pytest.mark.parametrize(
+    ("error", "is_unsent"),
+    [
+        (ConnectionRefusedError(), True),
+        (urllib.error.URLError(socket.gaierror()), True),
+        (type("ConnectTimeout", (TimeoutError,), {})(), True),
+        (TimeoutError(ConnectionRefusedError()), False),
+        (OSError("unknown"), False),
+    ],
+    ids=repr,
+)
+def test_never_connected(error, is_unsent):
+    assert leasehold.never_connected(error) is is_unsent
+
+
+def test_delay__doubles_with_each_failure_and_begins_anew_after_a_hold(released):
+    def send(_):
+        raise leasehold.BankUnavailable
+
+    put_off = released.listen("release")
+    released.send(hold=lambda *_: "unverified")
+    for _ in range(3):
+        released.send(send)
+    assert [command["delay_ms"] for command in put_off] == [1000, 2000, 4000]
+    assert released.kit.lease("transfers", REFERENCE).payload["held"] is True
+
+
+def test_coordinator__gets_the_record_of_a_later_payment_without_its_texts(released):
+    def refuse(_):
+        raise leasehold.TransferRefused("account 110-234")
+
+    released.send(lambda _: "r-1")
+    released.notice(REFERENCE, "r-1", "closed")
+    released.send()
+    assert stored(released, "detail") == ["closed"]
+    released.kit.retry("transfers", REFERENCE)
+    failures = released.listen("fail")
+    released.send(refuse)
+    assert failures[-1]["transfer"] == {"state": "refused", "amount": "70", "payment": 2, "key_number": 0}
+    assert (failures[-1]["payment"], reason(released)) == (2, "refused, and nothing was paid [transfer_refused]")
+
+
+def test_notice__may_name_a_later_payment(released):
+    for reference, receipt in ((REFERENCE, "r-1"), (f"{REFERENCE}/payment-2", "r-2")):
+        released.send()
+        released.send()
+        released.notice(reference, receipt)
+        released.send()
+        released.kit.retry("transfers", REFERENCE)
+    assert stored(released, "state, payment") == ["returned", 3]
+
+
+def test_transfer_without_a_positive_amount__says_why_nothing_was_sent(payroll):
+    payroll.seal("ann -5; bo 0; cy 1")
+    payroll.release()
+    payroll.send()
+    results = [payroll.kit.lease("transfers", f"{KIND}/pay/{JUNE}/{payee}").result for payee in ("bo", "cy")]
+    assert reason(payroll).endswith("[amount_negative]") and results == [{"nothing_due": True}, None]
+
+
+@pytest.mark.parametrize(
+    ("booked", "detail"),
+    [(None, "80 is due"), ("10", "80 is due"), ("4", "so 6 is left to book"), ("unknown", "you have booked before")],
+)
+def test_difference__says_what_is_left_to_book(released, booked, detail):
+    released.send()
+    released.start_over()
+    released.seal("ann 80")
+    released.release()
+    released.kit.lease("transfers", REFERENCE)._remembered = {"booked": booked}
+    assert released.send() == "ann=70" and stored(released, "detail")[0].endswith(detail)
+
+
+@pytest.mark.parametrize(
+    ("sequel", "amount", "record"),
+    [
+        ("begun", "60", ["undecided", "60", 3, None]),
+        ("begun", None, ["undecided", "0", 3, None]),
+        ("confirmed", None, ["sent", "70", 3, "paid_elsewhere"]),
+    ],
+)
+def test_payment_that_a_restore_has_lost__gets_the_coordinators_amount_and_key(released, sequel, amount, record):
+    released.send(lambda _: "r-1")
+    released.notice(REFERENCE, "r-1")
+    released.query("UPDATE leasehold_test_return SET noticed_by = 'restore', sequel = %s", sequel)
+    released.kit.lease("transfers", REFERENCE)._remembered = {"payment": 2, "amount": amount, "key_number": 3}
+    assert (released.send(), stored(released, "state, amount, key_number, verdict")) == ("", record)
