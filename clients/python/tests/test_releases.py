@@ -8,7 +8,7 @@ from payroll import JUNE, KIND, Crash
 
 import leasehold
 from leasehold._db import sql
-from leasehold._job.following import first_of
+from leasehold._job.inherited_calendar import first_of
 from leasehold._job.seal import Sealed
 from rule_tables import rows
 

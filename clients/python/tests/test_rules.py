@@ -54,7 +54,7 @@ def test_check(moment, facts, expected):
 
 @pytest.mark.parametrize(("moment", "facts", "action", "cause"), rows("periods", 4))
 def test_period(moment, facts, action, cause):
-    rules = leasehold._job.decision
+    rules = leasehold._job.rules.period_decision
     decide = {"begin": rules.at_beginning, "end": rules.at_end}[moment]
     found = decide({rules.Fact[one.upper().replace("-", "_")] for one in words(facts)})
     assert [one.name.lower().replace("_", "-") for one in found if one] == [action, *words(cause)]
@@ -68,7 +68,7 @@ def test_offset(offset, last, record, epoch, rebuild, skipped):
 
 @pytest.mark.parametrize(("facts", "record", "ending", "code"), rows("failures", 4))
 def test_failure(facts, record, ending, code):
-    rules = leasehold._job.failure
+    rules = leasehold._job.rules.failure_decision
     found = rules.of({rules.Fact[one.upper()] for one in words(facts)})
     assert found == (
         rules.Mark[record.upper()],
@@ -95,9 +95,9 @@ def test_output(job, entries, table, condition, parameters):
     calendar = leasehold.Calendar("month", first="2026-06", zone="Asia/Seoul", column_zone=zones.get(job))
     is_refused = condition.startswith("refused")
     with pytest.raises(ValueError, match=condition.split()[-1]) if is_refused else contextlib.nullcontext():
-        listed = leasehold._job.entries.entries_of(entries.split("; "), calendar if job in zones else None)
+        listed = leasehold._job.output.entries.entries_of(entries.split("; "), calendar if job in zones else None)
     if not is_refused:
-        output = leasehold._job.output.Output(listed, calendar._period(0))
+        output = leasehold._job.output.output.Output(listed, calendar._period(0))
         entry = output.entries[listed[-1]]
         text, values = output.render([entry.table, " | ", *entry.condition], None, "?")
         assert text.replace("\n", "") == f"{table} | {condition}"
@@ -280,6 +280,6 @@ def test_kit__replaces_only_the_backend():
 @pytest.mark.parametrize("server", SERVERS)
 def test_job__creates_the_manuals_table(server, monkeypatch):
     monkeypatch.setattr(sql, "dialect", lambda _: DIALECTS[server][0])
-    assert leasehold._job.record._definition(
-        None, None, "leasehold_job", leasehold._job.record._COLUMNS
+    assert leasehold._job.store.job_store._definition(
+        None, None, "leasehold_job", leasehold._job.store.job_store._COLUMNS
     ).split() == job_table(server)

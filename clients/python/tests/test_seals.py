@@ -6,7 +6,7 @@ import pytest
 from payroll import JUNE
 
 import leasehold
-from leasehold._job import seal_faults
+from leasehold._job.sealing import seal_faults
 from rule_tables import rows
 
 SEALS = rows("seals", 4)

@@ -86,7 +86,7 @@ class Billing:
 
 @pytest.fixture(params=[0, 1], ids=["driver", "other-driver"])
 def billing(request, place, client, shop, name, monkeypatch):
-    monkeypatch.setattr(leasehold._job.catch_up, "FREE_S", 3600)
+    monkeypatch.setattr(leasehold._job.calendar_call, "FREE_S", 3600)
     session = {"options": "-c TimeZone=UTC"} if shop.dialect == "postgresql" else {}
     engine = sqlalchemy.create_engine(url_of(shop, DRIVERS[shop.dialect][request.param]), connect_args=session)
     yield lambda written_in: Billing(place, client, engine, name, written_in)

@@ -149,7 +149,7 @@ def test_foreign_key_of_a_model__refers_to_its_parent_unless_it_holds_the_period
     keys = {"bill_id": "a_bill.id", "of_id": "a_bill.period"}
     child = sqlalchemy.Table("a_line", tables, *(column(key, sqlalchemy.ForeignKey(to)) for key, to in keys.items())).c
     for output in [bill.period, line.bill, line.of], [parent.period, child.bill_id, child.of_id]:
-        assert leasehold._job.entries.entries_of(output, None)[1:] == (
+        assert leasehold._job.output.entries.entries_of(output, None)[1:] == (
             '"a_line"."bill_id" REFERENCES "a_bill"."id"',
             '"a_line"."of_id"',
         )

@@ -119,7 +119,7 @@ def test_nothing_owed__costs_the_same_queries_after_ten_years(job, stack, monkey
         job(period=f"{today.year - 20}-01")  # which creates the table
         job.shop.query(f"INSERT INTO leasehold_job (run, part, fence, commits, state) VALUES {values}")
         job.shop.query("DELETE FROM settled")
-        monkeypatch.setattr(leasehold._job.catch_up, "FREE_S", 3600)
+        monkeypatch.setattr(leasehold._job.calendar_call, "FREE_S", 3600)
         call()
         with monkeypatch.context() as cut_off, leasehold.Client("127.0.0.1:1") as unconnected:
             cut_off.setattr(job, "client", unconnected)
@@ -187,8 +187,8 @@ def test_shared_output__is_told_apart_by_a_condition(job):
 
 @pytest.mark.parametrize("condition", ["true", "contract_id = 17"])
 def test_rows_that_are_gone__start_the_period_over(job, monkeypatch, condition):
-    monkeypatch.setattr(leasehold._job.notes, "LEAST_S", 0)
-    monkeypatch.setattr(leasehold._job.notes, "SHARE", 0)
+    monkeypatch.setattr(leasehold._job.store.part_note, "LEAST_S", 0)
+    monkeypatch.setattr(leasehold._job.store.part_note, "SHARE", 0)
     job.fail_at(20)
     job.shop.query(f"DELETE FROM settled WHERE {condition}")
     assert (job(), job.paid(), job.positions[0]) == (Outcome.FINISHED, ALL_AT_70, 0)
@@ -446,7 +446,7 @@ def test_older_period__is_owed_again(job, cause):
 
 
 def test_late_row__is_reported_once_and_a_current_one_never(job, monkeypatch):
-    monkeypatch.setattr(leasehold._job.catch_up, "FREE_S", 3600)
+    monkeypatch.setattr(leasehold._job.calendar_call, "FREE_S", 3600)
 
     def watch(period):
         return ["SELECT total FROM sales", f"SELECT job FROM audit WHERE job = '{period.name}'"]

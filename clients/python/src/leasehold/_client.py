@@ -21,19 +21,19 @@ from ._deleter import Deleter
 from ._errors import LeaseError, Unanswered
 from ._handlers import adapt
 from ._item import Item
-from ._job import following
+from ._job import inherited_calendar as following
 from ._job.calendar import Calendar, Period
 from ._job.call import Call, Host, Outcome
-from ._job.catch_up import CatchUp
+from ._job.calendar_call import CatchUp
 from ._job.chunks import Part, Work, position_text
-from ._job.entries import entries_of
-from ._job.job import NAME_BYTES, Job, as_one_function, checks_of, for_period, steps_of
-from ._job.name_check import NameCheck
+from ._job.output.entries import entries_of
+from ._job.spec import NAME_BYTES, Job, as_one_function, checks_of, for_period, steps_of
+from ._job.checks.name_check import NameCheck
 from ._job.result import PeriodResult, read_result
 from ._job.seal import Seal
-from ._job.stopping import Calls
+from ._job.shutdown import Calls
 from ._job.transactions import Transactions
-from ._job.unheard import Unheard
+from ._job.early_failures import Unheard
 from ._link.kafka import Kafka, log
 from ._link.link import Link
 from ._money.release import Release

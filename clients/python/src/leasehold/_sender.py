@@ -10,9 +10,9 @@ from . import _say as say
 from ._db.database import Source, check_source
 from ._errors import LeaseLost, Rollback
 from ._item import Item
-from ._job.entries import column_text
+from ._job.output.entries import column_text
 from ._job.transactions import Transactions
-from ._money.sending import Options, Sending, put_off
+from ._money.transfer_attempt import Options, Sending, put_off
 from ._money.transfer import BankUnavailable as BankUnavailable  # pickles of release 0.6.0 look for these here
 from ._money.transfer import Transfer as Transfer
 from ._money.transfer import TransferRefused as TransferRefused

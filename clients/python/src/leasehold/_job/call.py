@@ -10,15 +10,16 @@ from .._errors import Final, Held, LeaseError
 from .._link.kafka import log
 from .._run import Run
 from .._wire import Json, fields, millis, parse_time, reason_of
-from . import decision, place
+from .rules import period_decision as decision
+from .store import database_identity as place
 from .calendar import Period
-from .decision import Action
-from .findings import Findings
-from .job import Job
-from .output import Output
-from .record import PERIOD, PeriodState, Record, Row
-from .settlement import Blocked, Closed, Foreign, Settlement, Waiting
-from .stopping import Stop, Stopped
+from .rules.period_decision import Action
+from .period.facts import Findings
+from .spec import Job
+from .output.output import Output
+from .store.job_store import PERIOD, PeriodState, Record, Row
+from .period.attempt import Blocked, Closed, Foreign, Settlement, Waiting
+from .shutdown import Stop, Stopped
 from .transactions import Transactions
 
 SKEW_S = 10  # a host whose clock is ahead by no more waits, because it may have only this one call

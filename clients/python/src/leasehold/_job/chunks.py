@@ -24,9 +24,9 @@ from .._link.kafka import log
 from .._types import DatabaseSource
 from .._wire import Json, encode
 from .calendar import Period, period_in
-from .notes import Note, Sampler
-from .output import Output
-from .record import PERIOD, PartState, PeriodState, Record, Row
+from .store.part_note import Note, Sampler
+from .output.output import Output
+from .store.job_store import PERIOD, PartState, PeriodState, Record, Row
 from .transactions import Open, Transactions, stand_in
 
 POSITION_BYTES = 10000

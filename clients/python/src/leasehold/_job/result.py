@@ -8,8 +8,8 @@ from decimal import Decimal
 from .. import _say as say
 from .._db.database import Source
 from .._wire import Json, check_name, fields
-from .entries import label_of
-from .record import PeriodState, Record, is_missing
+from .output.entries import label_of
+from .store.job_store import PeriodState, Record, is_missing
 from .transactions import Transactions
 
 TOTALS = 50

@@ -13,8 +13,8 @@ from .._db import sql
 from .._types import OutputColumn
 from .._wire import Json
 from .calendar import Period
-from .entries import Condition, Name, column_text, expression_of, parse, rows_in, table_in
-from .output import Output
+from .output.entries import Condition, Name, column_text, expression_of, parse, rows_in, table_in
+from .output.output import Output
 
 # A query that has both an aggregate and a bare column, and no GROUP BY.
 _UNGROUPED_POSTGRESQL, _UNGROUPED_MYSQL = "42803", 1140

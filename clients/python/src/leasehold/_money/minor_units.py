@@ -2,7 +2,7 @@
 
 from decimal import Decimal
 
-from .._job.seal_faults import CURRENCIES, WORDS
+from .._job.sealing.seal_faults import CURRENCIES, WORDS
 
 _DECIMALS = (
     dict.fromkeys(CURRENCIES + WORDS, 2)

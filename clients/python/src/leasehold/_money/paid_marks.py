@@ -12,11 +12,11 @@ from .. import _say as say
 from .._basis import digest
 from .._db import sql
 from .._job.calendar import period_in
-from .._job.entries import Condition
-from .._job.output import Output
-from .._job.record import PERIOD, PeriodState, Record, Row
+from .._job.output.entries import Condition
+from .._job.output.output import Output
+from .._job.store.job_store import PERIOD, PeriodState, Record, Row
 from .._job.seal import Sealed
-from .._job.tables import bare
+from .._job.output.table_usage import bare
 from .._job.transactions import Transactions
 from .._link.kafka import log
 from .._wire import Json, parse_object

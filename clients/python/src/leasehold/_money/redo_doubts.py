@@ -6,10 +6,10 @@ from typing import Any
 
 from .. import _say as say
 from .._job.calendar import period_in
-from .._job.formula import Formula
-from .._job.record import Record, Row
+from .._job.sealing.amount_formula import Formula
+from .._job.store.job_store import Record, Row
 from .._job.seal import Sealed
-from .._job.seal_faults import describe_fault
+from .._job.sealing.seal_faults import describe_fault
 from .._wire import Json
 from . import names
 from .preview import ZERO, Payment, ReleasePreview, Standing, preview_of, totals_of

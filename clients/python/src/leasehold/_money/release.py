@@ -8,14 +8,14 @@ from .._db import outbox, sql
 from .._errors import LeaseError, NotCommitted, Unsendable
 from .._job.calendar import period_in
 from .._job.chunks import DONE, Chunk
-from .._job.entries import Name
-from .._job.findings import Unready, answer_of, digest_of_earlier, digests_in
-from .._job.record import PERIOD, PeriodState, Record, Row, create_table
+from .._job.output.entries import Name
+from .._job.period.facts import Unready, answer_of, digest_of_earlier, digests_in
+from .._job.store.job_store import PERIOD, PeriodState, Record, Row, create_table
 from .._job.result import PeriodResult
 from .._job.seal import Sealed
-from .._job.seal_faults import describe_fault, find_fault
+from .._job.sealing.seal_faults import describe_fault, find_fault
 from .._job.transactions import Transactions
-from .._job.unheard import Unheard
+from .._job.early_failures import Unheard
 from .._link.kafka import log
 from .._message import extend, split
 from .._outbox import Outbox

@@ -7,7 +7,7 @@ from typing import Any
 from .. import _backend
 from .. import _say as say
 from .._db import sql
-from .._job.record import Record, Row, is_missing
+from .._job.store.job_store import Record, Row, is_missing
 from .._link.kafka import log
 from .._wire import Json, parse_object
 from . import names

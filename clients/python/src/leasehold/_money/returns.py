@@ -8,7 +8,7 @@ from .. import _say as say
 from .._errors import LeaseError
 from .._wire import Json, reason_of
 from . import names, tables
-from .decision import NOTICE_ID_CHARACTERS, is_named, is_upheld
+from .transfer_decision import NOTICE_ID_CHARACTERS, is_named, is_upheld
 from .tables import Transfers
 
 

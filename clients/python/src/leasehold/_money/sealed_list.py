@@ -17,7 +17,7 @@ from .._errors import Unsendable
 from .._job.calendar import period_in
 from .._job.result import read_plan
 from .._job.seal import Sealed
-from .._job.seal_faults import describe_fault, find_fault
+from .._job.sealing.seal_faults import describe_fault, find_fault
 from .._job.transactions import Transactions
 from . import names
 from .minor_units import has_fraction

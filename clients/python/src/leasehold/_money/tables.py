@@ -7,9 +7,9 @@ from typing import Any
 
 from .. import _backend
 from .._db import sql
-from .._job.record import Row as JobRow
+from .._job.store.job_store import Row as JobRow
 from .._wire import Json, parse_object
-from .decision import NOTICE_ID_CHARACTERS, Notice, Row
+from .transfer_decision import NOTICE_ID_CHARACTERS, Notice, Row
 from .states import PAID, PERHAPS_PAID, State
 
 PAGE = 1000

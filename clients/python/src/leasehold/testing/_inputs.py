@@ -11,7 +11,7 @@ from .._basis.watch import Watch, spell
 from .._db import sql
 from .._db.database import Source
 from .._db.sources import sources_of
-from .._job import tables
+from .._job.output import table_usage as tables
 from .._job.transactions import Transactions
 from ._snapshot import Key, Snapshot
 

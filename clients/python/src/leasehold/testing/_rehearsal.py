@@ -12,9 +12,9 @@ from .._backend import Backend
 from .._db.database import Source
 from .._errors import LeaseLost
 from .._job.chunks import Part
-from .._job.entries import tables_of
-from .._job.job import Job
-from .._job.tables import bare, is_users
+from .._job.output.entries import tables_of
+from .._job.spec import Job
+from .._job.output.table_usage import bare, is_users
 from .._link.kafka import log
 from ._edits import Baseline, Edits
 from ._inputs import Protection, find_inputs

@@ -8,8 +8,8 @@ from typing import Any, NamedTuple
 
 from .._db import sql
 from .._db.database import Source
-from .._job.entries import parse
-from .._job.tables import bare
+from .._job.output.entries import parse
+from .._job.output.table_usage import bare
 from .._job.transactions import Transactions
 
 ROWS_SHOWN = 3

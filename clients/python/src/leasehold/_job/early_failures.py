@@ -7,7 +7,7 @@ from .. import _say as say
 from .._errors import LeaseLost
 from .._link.kafka import log
 from .._wire import Json, reason_of
-from .record import Record
+from .store.job_store import Record
 from .transactions import Transactions
 
 

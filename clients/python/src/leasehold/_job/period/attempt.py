@@ -8,34 +8,39 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, NoReturn
 
-from .. import _backend, _frameworks
-from .. import _say as say
-from .._attempt.checks import Check, ChunkScope
-from .._basis import fast_digest
-from .._errors import BasisChanged, CheckFailed, LeaseError, NotCommitted, Unsendable
-from .._link.kafka import log
-from .._link.link import clock
-from .._message import extend, split
-from .._money import paid_marks, redo_doubts
-from .._run import Run
-from .._wire import Json, fields, reason_of
-from . import chunks, coverage, decision, doubts, failure, late_changes
-from .calendar import Period
-from .chunks import Chunk, Part, Work
-from .decision import Action, Cause, Fact
-from .detours import Detours
-from .entries import label_of
-from .failure import Ending, Mark
-from .findings import Findings, digests_in
-from .job import Job
-from .notes import Note
-from .output import Counts, Output
-from .record import PERIOD, PartState, PeriodState, Record, Row
-from .result import result_of, totals_of
-from .seal import Sealed
-from .seal_faults import find_fault
-from .stopping import Stop, Stopped
-from .transactions import Open, Transactions
+from ... import _backend, _frameworks
+from ... import _say as say
+from ..._attempt.checks import Check, ChunkScope
+from ..._basis import fast_digest
+from ..._errors import BasisChanged, CheckFailed, LeaseError, NotCommitted, Unsendable
+from ..._link.kafka import log
+from ..._link.link import clock
+from ..._message import extend, split
+from ..._money import paid_marks, redo_doubts
+from ..._run import Run
+from ..._wire import Json, fields, reason_of
+from .. import chunks
+from ..checks import table_protection as coverage
+from ..rules import period_decision as decision
+from ..checks import input_count as doubts
+from ..rules import failure_decision as failure
+from ..checks import late_changes
+from ..calendar import Period
+from ..chunks import Chunk, Part, Work
+from ..rules.period_decision import Action, Cause, Fact
+from ..checks.replica_reads import Detours
+from ..output.entries import label_of
+from ..rules.failure_decision import Ending, Mark
+from .facts import Findings, digests_in
+from ..spec import Job
+from ..store.part_note import Note
+from ..output.output import Counts, Output
+from ..store.job_store import PERIOD, PartState, PeriodState, Record, Row
+from ..result import result_of, totals_of
+from ..seal import Sealed
+from ..sealing.seal_faults import find_fault
+from ..shutdown import Stop, Stopped
+from ..transactions import Open, Transactions
 
 REPORT_S = 5
 PROGRESS_CHARACTERS = 200

@@ -4,11 +4,11 @@ import re
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-from .. import _backend
-from .. import _say as say
-from .._db import sql
-from .._db.statements import UNSEEN
-from .._link.kafka import log
+from ... import _backend
+from ... import _say as say
+from ..._db import sql
+from ..._db.statements import UNSEEN
+from ..._link.kafka import log
 
 LOCKS_POSTGRESQL = """
     SELECT r.relname, l.mode = 'RowExclusiveLock'

@@ -9,13 +9,13 @@ import re
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-from .. import _backend
-from .. import _say as say
-from .._db import sql
-from .._errors import LeaseError, LeaseLost, NotCommitted
-from .._wire import Json, parse_object
-from .notes import Note
-from .transactions import Transactions, is_in_test
+from ... import _backend
+from ... import _say as say
+from ..._db import sql
+from ..._errors import LeaseError, LeaseLost, NotCommitted
+from ..._wire import Json, parse_object
+from .part_note import Note
+from ..transactions import Transactions, is_in_test
 
 PERIOD = ""  # the part whose row stands for the whole period
 _COLUMNS = (

@@ -5,11 +5,11 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Any
 
-from .. import _say as say
-from .._db import sql
-from .calendar import Period
+from ... import _say as say
+from ..._db import sql
+from ..calendar import Period
 from .entries import Condition, Name, Value, label_of, parse, parse_kept, values_of
-from .transactions import Transactions
+from ..transactions import Transactions
 
 _CONVERSIONS = (1292, 1366, 1525)  # MySQL's warnings that it has compared something else than the period's name
 _NOT_A_NUMBER = "22P02"  # PostgreSQL's error instead

@@ -4,12 +4,12 @@ import contextlib
 import re
 from collections import Counter
 
-from .. import _say as say
-from .._attempt.checks import Basis, Route
-from .._db import sql
-from . import tables
-from .job import Job
-from .transactions import Transactions
+from ... import _say as say
+from ..._attempt.checks import Basis, Route
+from ..._db import sql
+from ..output import table_usage as tables
+from ..spec import Job
+from ..transactions import Transactions
 
 QUERIES = 1000  # the counts begin again after so many different ones
 _TABLES = """SELECT table_name FROM information_schema.tables

@@ -3,7 +3,7 @@
 from collections.abc import Collection
 from typing import NamedTuple
 
-from .._db.sources import TOKEN
+from ..._db.sources import TOKEN
 
 _AGGREGATES = {"sum", "min", "max", "avg", "count", "total"}
 _CONDITIONS = {"case", "if", "iif", "nullif"}

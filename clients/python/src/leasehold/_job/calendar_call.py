@@ -9,13 +9,14 @@ from .._errors import LeaseError
 from .._link.kafka import log
 from .._link.link import clock
 from .._wire import Json, fields, millis, parse_object, reason_of
-from . import late_changes, seams
+from .checks import late_changes
+from .checks import period_boundaries as seams
 from .calendar import Calendar, Period, days_after, read_name
 from .call import Call, Host, Outcome
-from .findings import hash_of
-from .following import terms_of
-from .job import Job
-from .record import PERIOD, PeriodState, Record, Row
+from .period.facts import hash_of
+from .inherited_calendar import terms_of
+from .spec import Job
+from .store.job_store import PERIOD, PeriodState, Record, Row
 from .transactions import Transactions
 
 REMINDER_S = 86400  # the calendar is reported this often, in case the coordinator has lost it

@@ -2,12 +2,12 @@
 
 from typing import Any
 
-from .. import _say as say
-from .calendar import period_in
-from .entries import label_of, tables_of
-from .job import Job
-from .output import Output
-from .record import Record, Row
+from ... import _say as say
+from ..calendar import period_in
+from ..output.entries import label_of, tables_of
+from ..spec import Job
+from ..output.output import Output
+from ..store.job_store import Record, Row
 
 
 def find_changed_input(job: Job, period: str, driver: Any, own_writes: frozenset[str]) -> str | None:

@@ -4,7 +4,7 @@ from .. import _say as say
 from .._errors import LeaseError
 from .._wire import Json, fields, millis, parse_object
 from .calendar import Calendar
-from .record import Record
+from .store.job_store import Record
 from .transactions import Transactions
 
 

@@ -3,18 +3,18 @@
 from collections.abc import Iterable
 from typing import Any
 
-from .. import _backend
-from .. import _say as say
-from .._attempt.checks import Basis
-from .._db import sql
-from .._db.statements import UNSEEN
-from . import tables
-from .calendar import Period
-from .entries import tables_of
-from .job import Job
-from .notes import Note
-from .record import PERIOD, Record, Row
-from .transactions import Transactions
+from ... import _backend
+from ... import _say as say
+from ..._attempt.checks import Basis
+from ..._db import sql
+from ..._db.statements import UNSEEN
+from ..output import table_usage as tables
+from ..calendar import Period
+from ..output.entries import tables_of
+from ..spec import Job
+from ..store.part_note import Note
+from ..store.job_store import PERIOD, Record, Row
+from ..transactions import Transactions
 
 
 def _declared(job: Job) -> frozenset[str]:

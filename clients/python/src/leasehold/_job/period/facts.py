@@ -4,17 +4,17 @@ import hashlib
 from collections.abc import Mapping
 from typing import Any
 
-from .. import _say as say
-from .._basis import fast_digest
-from .calendar import Period
-from .chunks import Chunk, Part, Work, ask, key_of
-from .decision import Cause, Fact
-from .entries import label_of
-from .job import Job
-from .notes import Note, find_loss
-from .output import Counts
-from .record import PERIOD, PartState, PeriodState, Record, Row
-from .transactions import Transactions
+from ... import _say as say
+from ..._basis import fast_digest
+from ..calendar import Period
+from ..chunks import Chunk, Part, Work, ask, key_of
+from ..rules.period_decision import Cause, Fact
+from ..output.entries import label_of
+from ..spec import Job
+from ..store.part_note import Note, find_loss
+from ..output.output import Counts
+from ..store.job_store import PERIOD, PartState, PeriodState, Record, Row
+from ..transactions import Transactions
 
 _STATES = {
     PeriodState.MUST_START_OVER: Fact.MIXED,

@@ -2,13 +2,13 @@
 
 from collections.abc import Callable
 
-from .. import _say as say
-from .._errors import LeaseError, Refused
-from .._wire import Json, fields, reason_of
-from . import place
-from .job import Job
-from .record import PeriodState, Record
-from .transactions import Transactions
+from ... import _say as say
+from ..._errors import LeaseError, Refused
+from ..._wire import Json, fields, reason_of
+from ..store import database_identity as place
+from ..spec import Job
+from ..store.job_store import PeriodState, Record
+from ..transactions import Transactions
 
 
 class NameCheck:

@@ -19,9 +19,10 @@ from .._item import Item, is_undone
 from .._job.transactions import Open, Transactions
 from .._link.kafka import log
 from .._wire import Json, encode, fields, reason_of
-from . import decision, names, paid_marks, tables
-from .decision import Answer, Call, Facts, Row, Step
-from .remembered import Remembered
+from . import names, paid_marks, tables
+from . import transfer_decision as decision
+from .transfer_decision import Answer, Call, Facts, Row, Step
+from .coordinator_record import Remembered
 from .states import PAID, PERHAPS_PAID, State
 from .tables import Transfers
 from .transfer import BankUnavailable, Transfer, TransferCancelled, TransferRefused

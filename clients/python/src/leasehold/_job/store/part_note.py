@@ -5,14 +5,14 @@ import json
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from .. import _backend
-from .._db import sql
-from .._link.link import clock
-from .._wire import fields, parse_object
-from . import tables
-from .entries import label_of
-from .output import Counts, Output
-from .tables import Touched
+from ... import _backend
+from ..._db import sql
+from ..._link.link import clock
+from ..._wire import fields, parse_object
+from ..output import table_usage as tables
+from ..output.entries import label_of
+from ..output.output import Counts, Output
+from ..output.table_usage import Touched
 
 LEAST_S, SHARE = 0.2, 0.015  # a part spends this long on each kind of sample, or this share of its time if that is more
 _CHANGES_POSTGRESQL = "SELECT coalesce(sum(n_tup_ins + n_tup_upd + n_tup_del), 0) FROM pg_stat_xact_user_tables"

@@ -6,7 +6,7 @@ from decimal import MAX_PREC, Context, Decimal
 from typing import NamedTuple
 
 from .. import _say as say
-from .remembered import UNKNOWN, Remembered
+from .coordinator_record import UNKNOWN, Remembered
 from .states import PAID, PERHAPS_PAID, State, Verdict
 
 NOTICE_ID_CHARACTERS = 200

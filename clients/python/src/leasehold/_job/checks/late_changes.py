@@ -4,16 +4,16 @@ import contextlib
 import json
 from collections.abc import Callable
 
-from .. import _say as say
-from .._basis import fast_digest
-from .._basis.watch import Watcher, Watchers
-from .._link.kafka import log
-from .._wire import Json, reason_of
-from .calendar import Period
-from .findings import digest_of_earlier, digests_in
-from .job import Job, for_period
-from .record import PERIOD, PeriodState, Record, Row
-from .transactions import Transactions
+from ... import _say as say
+from ..._basis import fast_digest
+from ..._basis.watch import Watcher, Watchers
+from ..._link.kafka import log
+from ..._wire import Json, reason_of
+from ..calendar import Period
+from ..period.facts import digest_of_earlier, digests_in
+from ..spec import Job, for_period
+from ..store.job_store import PERIOD, PeriodState, Record, Row
+from ..transactions import Transactions
 
 _AFTER = "after"
 

@@ -1,9 +1,9 @@
 """Which database a job is in. A dump that is restored over it has the same place, and a copy has another."""
 
-from .. import _say as say
-from .._db import sql
-from .._link.kafka import log
-from .transactions import Transactions
+from ... import _say as say
+from ..._db import sql
+from ..._link.kafka import log
+from ..transactions import Transactions
 
 # Every client must give the same text. The address tells a clone of the whole server from its original.
 _QUERIES: dict[str | None, str] = {

@@ -5,9 +5,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import timedelta
 from typing import Any, NamedTuple
 
-from .. import _say as say
-from .calendar import Calendar, Period, read_name
-from .tables import bare
+from ... import _say as say
+from ..calendar import Calendar, Period, read_name
+from .table_usage import bare
 
 _NAME = re.compile(r'[^\W\d][\w$]*|"[^"`]+"|`[^"`]+`')
 _PATH = rf"(?:(?:{_NAME.pattern})\.){{0,2}}(?:{_NAME.pattern})"

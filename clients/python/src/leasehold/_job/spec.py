@@ -9,10 +9,10 @@ from .._basis import fast_digest
 from .._db.database import Source
 from .._link.kafka import log
 from .._wire import Json, check_name, fields
-from . import tables
+from .output import table_usage as tables
 from .calendar import Calendar, Period
 from .chunks import Chunk, Part, Work
-from .entries import parse_kept
+from .output.entries import parse_kept
 
 NAME_BYTES = 100
 PARTS = 1000

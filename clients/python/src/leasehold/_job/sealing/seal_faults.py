@@ -2,12 +2,12 @@
 
 import re
 
-from .. import _say as say
-from .._money import tables
-from .entries import Condition, Name, expression_of
-from .formula import Formula
-from .result import TOTALS
-from .seal import Sealed
+from ... import _say as say
+from ..._money import tables
+from ..output.entries import Condition, Name, expression_of
+from .amount_formula import Formula
+from ..result import TOTALS
+from ..seal import Sealed
 
 # ISO 4217. Those of WORDS are also words, names or countries, so two of them alone prove nothing.
 CURRENCIES = """AED AFN ANG AOA ARS AUD AWG AZN BAM BBD BDT BGN BHD BIF BMD BND BRL BSD BTN BWP BYN BZD CAD CDF CHF CLP

@@ -3,10 +3,10 @@
 from collections.abc import Iterable
 from datetime import datetime
 
-from .calendar import Period, read_name
-from .job import Job
-from .record import PERIOD, PeriodState, Record, Row
-from .transactions import Transactions
+from ..calendar import Period, read_name
+from ..spec import Job
+from ..store.job_store import PERIOD, PeriodState, Record, Row
+from ..transactions import Transactions
 
 
 def find_misfit(job: Job, period: Period, names: Iterable[str], transactions: Transactions) -> str | None:

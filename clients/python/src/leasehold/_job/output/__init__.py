@@ -1,0 +1,1 @@
+"""A job's declared output, and the tables that its transactions use."""
