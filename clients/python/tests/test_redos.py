@@ -7,7 +7,7 @@ from payroll import JUNE, KIND
 
 import leasehold
 from leasehold._db import sql
-from leasehold._message import split
+from leasehold._message import Reason
 from rule_tables import rows
 
 JULY = "2026-07"
@@ -29,7 +29,7 @@ def describe(payments):
 
 
 def release_despite(payroll, doubt):
-    codes = [split(text)[1] for text in payroll.client.result_of("pay", JUNE).doubts]
+    codes = [Reason.parse(text).code for text in payroll.client.result_of("pay", JUNE).doubts]
     assert (" ".join(codes) or "-") == doubt
     if codes:
         assert (payroll.release(), payroll.send()) == ("NOT_READY", "")

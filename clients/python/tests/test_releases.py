@@ -8,8 +8,9 @@ from payroll import JUNE, KIND, Crash
 
 import leasehold
 from leasehold._db import sql
-from leasehold._job.inherited_calendar import first_of
-from leasehold._job.seal import Sealed
+from leasehold._job.inherited_calendar import choose_first
+from leasehold._job.sealing.sealed_rows import SealedRows
+from leasehold._job.store.calendar_row import CalendarNote
 from rule_tables import rows
 
 TWICE = "ann 10; ann 10; bo 300"
@@ -56,8 +57,9 @@ def test_release__takes_its_jobs_calendar_and_kind_and_leaves_no_period_out_unas
 
 @pytest.mark.parametrize(("given", "record", "first"), rows("followers", 3))
 def test_first_period(given, record, first):
-    own = {"none": None, "old": {"first": "2026-03"}}.get(record, {"first": "2026-03", "terms": {"first": record}})
-    assert (first_of(None if given == "-" else given, own, {"terms": {"first": "2026-01"}}) or "refused") == first
+    old = CalendarNote(first="2026-03")
+    own = {"none": None, "old": old}.get(record, old._replace(terms={"first": record}))
+    assert (choose_first(None if given == "-" else given, own, "2026-01") or "refused") == first
 
 
 def test_approval_that_is_no_function__is_refused(payroll):
@@ -127,7 +129,7 @@ def test_row_without_an_amount__is_found_again_at_the_release(payroll):
 
 def test_list_that_lacks_a_payee__is_not_released(payroll, monkeypatch):
     """Whatever has kept the rows from being grouped."""
-    monkeypatch.setattr(Sealed, "is_aggregate", False)
+    monkeypatch.setattr(SealedRows, "is_aggregate", False)
     payroll.seal(TWICE, "ROUND(SUM(amount))")
     assert "whom its sealed list lacks" in payroll.release() and payroll.send() == ""
 
@@ -155,7 +157,7 @@ def test_unchecked_seal__is_checked_although_its_copy_exists(payroll, monkeypatc
     payroll.seal("ann 130000; ann 100 currency=USD", "SUM(amount)", "currency")
     forget_the_check(payroll)
     with monkeypatch.context() as as_before, pytest.raises(Crash):
-        as_before.setattr("leasehold._money.release.find_fault", lambda _: None)
+        as_before.setattr("leasehold._money.sealed_copy.find_fault", lambda _: None)
         as_before.setattr(leasehold.Outbox, "enqueue_all", crash)
         payroll.release()
     assert "adds up the currencies" in payroll.release() and payroll.send() == ""

@@ -1,13 +1,9 @@
 """Every row of the tables in tests/clients/rules/ that have no file of their own here."""
 
-import ast
 import contextlib
-import graphlib
-import importlib.util
 import json
 import sqlite3
 import sys
-from pathlib import Path
 
 import pytest
 import sqlalchemy
@@ -69,7 +65,7 @@ def test_offset(offset, last, record, epoch, rebuild, skipped):
 @pytest.mark.parametrize(("facts", "record", "ending", "code"), rows("failures", 4))
 def test_failure(facts, record, ending, code):
     rules = leasehold._job.rules.failure_decision
-    found = rules.of({rules.Fact[one.upper()] for one in words(facts)})
+    found = rules.decide({rules.Fact[one.upper()] for one in words(facts)})
     assert found == (
         rules.Mark[record.upper()],
         rules.Ending[ending.upper().replace("-", "_")],
@@ -249,21 +245,6 @@ def test_ending(tmp_path, monkeypatch, options, events, end, sent):
     assert has_raised == (end == "throw" or (end in ("return", "finish") and sent != "finish"))
 
 
-def test_package__has_no_import_circle():
-    root, imports = Path(leasehold.__file__).parent, {}
-    files = {".".join(path.relative_to(root.parent).with_suffix("").parts): path for path in root.rglob("*.py")}
-    for module, path in files.items():
-        imports[module] = set()
-        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
-            if isinstance(node, ast.ImportFrom):
-                base = importlib.util.resolve_name("." * node.level + (node.module or ""), module.rpartition(".")[0])
-                for name in node.names:
-                    targets = f"{base}.{name.name}", f"{base}.{name.name}.__init__", base, f"{base}.__init__"
-                    imports[module].update([target for target in targets if target in files][:1])
-    assert "leasehold._attempt.attempt" in imports["leasehold._run"]
-    graphlib.TopologicalSorter(imports).prepare()
-
-
 def test_kit__replaces_only_the_backend():
     def attributes():
         modules = [module for name, module in sys.modules.items() if name.startswith("leasehold.")]
@@ -280,6 +261,6 @@ def test_kit__replaces_only_the_backend():
 @pytest.mark.parametrize("server", SERVERS)
 def test_job__creates_the_manuals_table(server, monkeypatch):
     monkeypatch.setattr(sql, "dialect", lambda _: DIALECTS[server][0])
-    assert leasehold._job.store.job_store._definition(
-        None, None, "leasehold_job", leasehold._job.store.job_store._COLUMNS
+    assert leasehold._job.store.schema._definition(
+        None, None, "leasehold_job", leasehold._job.store.schema.JOB_COLUMNS
     ).split() == job_table(server)

@@ -24,7 +24,11 @@ def python_calls():
     """The name and the number of arguments. That is None where the code picks one of two messages."""
     for path in (ROOT / "clients/python/src").rglob("*.py"):
         tree = ast.parse(path.read_text(encoding="utf-8"))
-        calls = {id(node.func): len(node.args) for node in ast.walk(tree) if isinstance(node, ast.Call)}
+        calls = {}
+        for node in ast.walk(tree):
+            if isinstance(node, ast.Call):
+                is_reason = getattr(node.func, "attr", None) == "reason"
+                calls[id(node.func.value if is_reason else node.func)] = len(node.args)
         for node in ast.walk(tree):
             if isinstance(node, ast.Attribute) and getattr(node.value, "id", None) == "say":
                 yield node.attr, calls.get(id(node))

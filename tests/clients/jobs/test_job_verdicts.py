@@ -62,7 +62,7 @@ def test_rates_that_arrive_by_replication__never_finish_at_two(client, name, rep
     job.hooks[10] = lambda _: set_rates(60)
     with monkeypatch.context() as patched, pytest.raises(ZeroDivisionError if is_forgotten else leasehold.BasisChanged):
         if is_forgotten:  # as if the host had died
-            patched.setattr(leasehold._job.period.attempt.Settlement, "_confirm", lambda *_: 1 / 0)
+            patched.setattr(leasehold._job.period.completion.PeriodCompletion, "_confirm_pin", lambda *_: 1 / 0)
         job(discard=job.discard)
     assert job.paid()[2] == {60, 70}
     assert (job(discard=job.discard), job.paid()) == (leasehold.Outcome.FINISHED, ALL_AT_60)
@@ -70,7 +70,7 @@ def test_rates_that_arrive_by_replication__never_finish_at_two(client, name, rep
 
 def test_edit_after_the_last_chunk__does_not_block_a_job_that_cannot_discard(place, job, monkeypatch):
     with monkeypatch.context() as patched, pytest.raises(ZeroDivisionError):
-        patched.setattr(leasehold._job.period.attempt.Settlement, "_complete", lambda *_: 1 / 0)
+        patched.setattr(leasehold._job.period.completion.PeriodCompletion, "complete", lambda *_: 1 / 0)
         job()
     job.shop.query("UPDATE contract SET rate = 60")
     assert (job(), job.paid()) == (leasehold.Outcome.FINISHED, ALL_AT_70)

@@ -108,9 +108,11 @@ def test_changed_basis_without_discard__waits_for_the_operator(place, job):
 
 def test_all_work_committed__finishes_at_one_rate_although_rows_were_edited(place, job, monkeypatch):
     with monkeypatch.context() as patched, pytest.raises(ZeroDivisionError):
-        note = leasehold._job.period.attempt.Settlement.note
+        note = leasehold._job.period.work.PeriodWork.after_chunk
         patched.setattr(
-            leasehold._job.period.attempt.Settlement, "note", lambda *more: note(*more) or 1 / (not more[2].has_ended)
+            leasehold._job.period.work.PeriodWork,
+            "after_chunk",
+            lambda *more: note(*more) or 1 / (not more[2].has_ended),
         )
         job()
     job.shop.query("UPDATE contract SET rate = 60")
@@ -121,7 +123,7 @@ def test_all_work_committed__finishes_at_one_rate_although_rows_were_edited(plac
 
 @pytest.mark.parametrize("lost", ["_finish_checked", "mark_finished"])
 def test_crash_around_the_finish__finishes_once(place, job, monkeypatch, lost):
-    owner = leasehold.Run if lost == "_finish_checked" else leasehold._job.store.job_store.Record
+    owner = leasehold.Run if lost == "_finish_checked" else leasehold._job.store.job_store.JobStore
     with monkeypatch.context() as patched, pytest.raises(ZeroDivisionError):
         patched.setattr(owner, lost, lambda one, *_: 1 / bool(owner is leasehold.Run and one.release()))
         job()

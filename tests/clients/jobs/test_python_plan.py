@@ -187,8 +187,8 @@ def test_shared_output__is_told_apart_by_a_condition(job):
 
 @pytest.mark.parametrize("condition", ["true", "contract_id = 17"])
 def test_rows_that_are_gone__start_the_period_over(job, monkeypatch, condition):
-    monkeypatch.setattr(leasehold._job.store.part_note, "LEAST_S", 0)
-    monkeypatch.setattr(leasehold._job.store.part_note, "SHARE", 0)
+    monkeypatch.setattr(leasehold._job.loop.output_monitor, "LEAST_S", 0)
+    monkeypatch.setattr(leasehold._job.loop.output_monitor, "SHARE", 0)
     job.fail_at(20)
     job.shop.query(f"DELETE FROM settled WHERE {condition}")
     assert (job(), job.paid(), job.positions[0]) == (Outcome.FINISHED, ALL_AT_70, 0)
@@ -279,7 +279,7 @@ def test_position_that_cycles__fails_the_period(job):
 
 
 def test_position_that_cycles__is_found_beyond_the_remembered_ones(job, monkeypatch):
-    monkeypatch.setattr(leasehold._job.chunks, "POSITIONS_KEPT", 2)
+    monkeypatch.setattr(leasehold._job.loop.positions, "POSITIONS_KEPT", 2)
     with pytest.raises(leasehold.CheckFailed):
         job(lambda chunk: chunk.position + 1 if chunk.position < 9 else 5)
 

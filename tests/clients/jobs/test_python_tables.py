@@ -210,10 +210,10 @@ def test_watch_that_the_job_changes__is_named_as_the_cause(job, is_own):
 
 
 def test_questions__stop_when_their_time_is_spent(job, monkeypatch):
-    asked, find = [], leasehold._job.output.table_usage.find_touched
-    monkeypatch.setattr(leasehold._job.output.table_usage, "find_touched", lambda *more: asked.append(1) or find(*more))
+    asked, find = [], leasehold._job.output.table_usage.find_usage
+    monkeypatch.setattr(leasehold._job.output.table_usage, "find_usage", lambda *more: asked.append(1) or find(*more))
     for name in ("LEAST_S", "SHARE"):
-        monkeypatch.setattr(leasehold._job.store.part_note, name, 0)
+        monkeypatch.setattr(leasehold._job.loop.output_monitor, name, 0)
     job.size = 2
     assert (job(), len(job.positions), len(asked)) == (Outcome.FINISHED, 21, 2)
 

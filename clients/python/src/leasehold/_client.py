@@ -21,23 +21,28 @@ from ._deleter import Deleter
 from ._errors import LeaseError, Unanswered
 from ._handlers import adapt
 from ._item import Item
-from ._job import inherited_calendar as following
+from ._job import inherited_calendar
 from ._job.calendar import Calendar, Period
-from ._job.call import Call, Host, Outcome
-from ._job.calendar_call import CatchUp
-from ._job.chunks import Part, Work, position_text
-from ._job.output.entries import entries_of
-from ._job.spec import NAME_BYTES, Job, as_one_function, checks_of, for_period, steps_of
+from ._job.calendar_call import CalendarCall
+from ._job.call import Host, Outcome, PeriodCall
 from ._job.checks.name_check import NameCheck
+from ._job.chunks import Part, Work
+from ._job.early_failures import EarlyFailureReporter
+from ._job.loop.positions import position_text
+from ._job.output.entries import entries_of
 from ._job.result import PeriodResult, read_result
 from ._job.seal import Seal
 from ._job.shutdown import Calls
+from ._job.spec import NAME_BYTES, JobSpec, ReleaseHooks, checks_of, for_period, part_counts_of, steps_of, watch_of
 from ._job.transactions import Transactions
-from ._job.early_failures import Unheard
 from ._link.kafka import Kafka, log
 from ._link.link import Link
+from ._money import redo_doubts
 from ._money.release import Release
+from ._money.release_approval import ReleaseApproval
+from ._money.release_preparation import ReleasePreparation
 from ._money.sealed_list import SealedList, read_list
+from ._outbox import Outbox
 from ._results import Results
 from ._run import Run, Runs
 from ._sender import Sender
@@ -49,7 +54,8 @@ from ._worker import Worker, WorkerOptions
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
 
-RELEASE_TIMEOUT_S = 3600  # without a chunk; the copy of all amounts is one
+RELEASE_TIMEOUT_S = 3600  # One chunk of a release may take this long, because its first one copies all amounts.
+RELEASE_WAIT_S = 60
 
 
 class Client:
@@ -257,18 +263,19 @@ class Client:
         if reads is None and watch is None:
             raise TypeError(f"the job {name} must say what it depends on, with reads or watch")
         source, calendar = self._database_of_job(database), _calendar_of(period)
-        steps, counts = steps_of(work, parts)
+        steps = steps_of(work)
+        part_counts = part_counts_of(parts, steps)
         entries = entries_of(output, calendar)
-        job = Job(
+        job = JobSpec(
             kind=kind,
             name=check_name(name, NAME_BYTES),
             calendar=calendar,
             steps=steps,
-            counts=counts,
+            part_counts=part_counts,
             start=position_text(start),
             discard=discard,
             dispatch=dispatch,
-            watch=as_one_function(watch),
+            watch=watch_of(watch),
             guard_database=guard_database or source,
             output=entries,
             keep=tuple(_listed(keep)),
@@ -279,10 +286,12 @@ class Client:
             ready=ready,
             version=version,
             after=after,
-            sealing=seal._describe(entries) if seal else None,
+            seal_columns=seal._columns_in(entries) if seal else None,
+            redo_check=redo_doubts.find,
         )
         reads = () if reads is None else reads
-        return self._call(job, period, source, reads, Terms(ttl, timeout, None), wait, expect_every)
+        terms = Terms(ttl, timeout, on_lost=None)
+        return self._call(job, period, source, reads=reads, terms=terms, wait=wait, expect_every=expect_every)
 
     def release(
         self,
@@ -333,31 +342,35 @@ class Client:
         """
         source = self._database_of_job(database)
         if period is None:
-            kind, period = self._follow(source, kind, check_name(name, NAME_BYTES), after, first)
+            kind, period = self._inherit_calendar(source, kind, check_name(name, NAME_BYTES), after, first)
         elif first is not None:
             raise ValueError("first is for a release that takes its job's calendar: leave out the period")
         kind, calendar = kind or "settlement", _calendar_of(period)
         if not calendar and "/" in str(period):
             raise ValueError(f"invalid period {period!r}: the name of a period that is released has no slash")
-        release = Release(
-            kind, check_name(name, NAME_BYTES), after, to, approved, functools.partial(self._report, kind)
-        )
-        job = Job(
+        label, sealed_job = f"{kind}/{check_name(name, NAME_BYTES)}", f"{kind}/{after}"
+        release = Release(label, sealed_job, Outbox(to))
+        approval = ReleaseApproval(label, sealed_job, approved, functools.partial(self._report, kind))
+        within_s = approve_within.total_seconds() if isinstance(approve_within, timedelta) else approve_within
+        job = JobSpec(
             kind=kind,
             name=name,
             calendar=calendar,
             steps={"copy": release.copy, "enqueue": release.enqueue},
-            counts={"copy": 1, "enqueue": 1},
+            part_counts={"copy": 1, "enqueue": 1},
             start=position_text(""),
-            discard=lambda _: None,  # a transfer that is enqueued twice is sent once
+            discard=lambda _: None,  # A transfer that is enqueued twice is sent once, so there is nothing to undo.
             guard_database=source,
-            ready=release.is_ready,
+            ready=approval.is_ready,
             after=check_name(after, NAME_BYTES),
-            conclude=release.conclude,
-            approve_within=approve_within.total_seconds() if isinstance(approve_within, timedelta) else approve_within,
-            is_unapproved=approved is None,
+            redo_check=redo_doubts.find,
+            release=ReleaseHooks(
+                conclude=release.conclude, has_approval=approved is not None, approve_within_s=within_s
+            ),
         )
-        return self._call(job, period, source, [], Terms(ttl, RELEASE_TIMEOUT_S, None), 60, None, release.prepare)
+        terms = Terms(ttl, RELEASE_TIMEOUT_S, on_lost=None)
+        preparation = ReleasePreparation(label, sealed_job, transfer_kind=to)
+        return self._call(job, period, source, reads=[], terms=terms, wait=RELEASE_WAIT_S, preparation=preparation)
 
     def result_of(
         self, name: str, period: str, *, database: DatabaseSource = None, kind: str = "settlement"
@@ -382,54 +395,64 @@ class Client:
     def _report(self, kind: str, lease: str, data: Json) -> Json:
         return self._connect().link.call(kind, "report", lease, data | {"holder": self.holder}, "reported")
 
-    def _unheard(self, kind: str, job: str, period: str) -> Unheard:
+    def _failure_reporter(self, kind: str, job: str, period: str) -> EarlyFailureReporter:
         def tell(data: Json) -> None:
             self._connect().link.tell(kind, "report", f"{job}/{period}", data)
 
-        return Unheard(f"{kind}/{job}", functools.partial(self._report, kind, f"{job}/{period}"), tell)
+        return EarlyFailureReporter(f"{kind}/{job}", functools.partial(self._report, kind, f"{job}/{period}"), tell)
 
-    def _follow(
+    def _inherit_calendar(
         self, source: Source, kind: str | None, name: str, after: str, first: str | None
     ) -> tuple[str, Calendar]:
         _frameworks.drop_unusable()
-        unheard = self._unheard(kind or "settlement", name, "first")
-        with contextlib.closing(Transactions(source)) as transactions, unheard.watching(transactions):
-            return following.follow(transactions, kind, name, after, first)
+        failures = self._failure_reporter(kind or "settlement", name, "first")
+        with contextlib.closing(Transactions(source)) as transactions, failures.watching(transactions):
+            return inherited_calendar.find(transactions, kind=kind, release=name, job=after, first=first)
 
     def _call(
         self,
-        job: Job,
+        job: JobSpec,
         period: str | Calendar,
         source: Source,
+        *,
         reads: Any,
         terms: Terms,
         wait: float,
-        expect_every: float | None,
-        prepare: Callable[[Transactions, Unheard], None] = lambda *_: None,
+        expect_every: float | None = None,
+        preparation: ReleasePreparation | None = None,
     ) -> Outcome:
-        data = fields(job=job.name, afresh=True, require_guarded=True, expect_every_ms=millis(expect_every))
-        declared = reads if callable(reads) else _listed(reads)
+        start_fields = fields(job=job.name, afresh=True, require_guarded=True, expect_every_ms=millis(expect_every))
+        declared_reads = reads if callable(reads) else _listed(reads)
+        failures = self._failure_reporter(job.kind, job.name, period.first if isinstance(period, Calendar) else period)
 
-        unheard = self._unheard(job.kind, job.name, period.first if isinstance(period, Calendar) else period)
+        def report(period_name: str, data: Json) -> Json:
+            failures.end_preparation()
+            name_check.require(period_name)
+            return self._report(job.kind, f"{job.name}/{period_name}", data)
 
-        def report(one: str, more: Json) -> Json:
-            unheard.is_heard = True
-            name_check.require(one)
-            return self._report(job.kind, f"{job.name}/{one}", more)
-
-        def begin(one: Period, more: Json, gives_up: Callable[[Json], bool], stored_basis: str | None) -> Run:
-            watch = for_period(job.watch, one)
+        def start(owed: Period, more_fields: Json, gives_up: Callable[[Json], bool], stored_basis: str | None) -> Run:
+            watch = for_period(job.watch, owed)
 
             def basis_of(resources: list[str]) -> RunBasis:
                 basis = (_backend.current.basis or RunBasis)(job.guard_database, watch, resources)
                 basis.prefers_fast_digests = job.prefers_fast_digests(stored_basis)
                 return basis
 
-            label, resources = f"{job.name}/{one}", _listed(for_period(declared, one))
-            unheard.is_heard = True
-            name_check.require(one.name)
+            resources = _listed(for_period(declared_reads, owed))
+            failures.end_preparation()
+            name_check.require(owed.name)
             return start_run(
-                self._connect(), job.kind, label, resources, data | more, wait, terms, basis_of, True, True, gives_up
+                self._connect(),
+                kind=job.kind,
+                name=f"{job.name}/{owed}",
+                resources=resources,
+                data=start_fields | more_fields,
+                wait=wait,
+                terms=terms,
+                basis_of=basis_of,
+                is_transactional=True,
+                is_sparing=True,
+                gives_up=gives_up,
             )
 
         _frameworks.drop_unusable()
@@ -438,14 +461,15 @@ class Client:
         with (
             self._calls.running() as stop,
             contextlib.closing(Transactions(source)) as transactions,
-            unheard.watching(transactions),
+            failures.watching(transactions),
         ):
-            prepare(transactions, unheard)
+            if preparation:
+                preparation.prepare(transactions, failures)
             name_check = NameCheck(job, transactions, functools.partial(self._report, job.kind))
-            host = Host(lambda: self.holder, begin, report, stop)
+            host = Host(holder=lambda: self.holder, start=start, report=report, stop=stop)
             if isinstance(period, Calendar):
-                return CatchUp(job, period, host, transactions).settle()
-            return Call(job, Period(period), host, transactions).settle()
+                return CalendarCall(job, period, host, transactions).settle()
+            return PeriodCall(job, Period(period), host, transactions).settle()
 
     def worker(
         self,

@@ -4,17 +4,25 @@ from datetime import datetime
 from typing import Any
 
 from . import _say as say
-from ._message import split
+from ._message import Reason
 from ._wire import Json, parse_time
 
 
 class LeaseError(Exception):
     """The base class. Raised itself for a missing topic, a missing ACL or a closed client."""
 
+    _finding: str | None = None
+
+    def __init__(self, *args: object) -> None:
+        super().__init__(*(str(arg) if isinstance(arg, Reason) else arg for arg in args))
+        for arg in args:
+            if isinstance(arg, Reason):
+                self._finding = arg.code
+
     @property
     def finding(self) -> str | None:
         """The code of its cause, if it has one. `leasectl explain` takes it."""
-        return split(str(self))[1]
+        return self._finding
 
 
 class Unanswered(LeaseError):
@@ -92,14 +100,14 @@ class BasisChanged(LeaseError):
     changes: list[Json]
     has_finished: bool
 
-    def __init__(self, result: Json, cause: str | None = None) -> None:
+    def __init__(self, result: Json, cause: str | Reason | None = None) -> None:
         super().__init__(result, cause)
         self.result = result
         self.changes = result.get("changes", [])
         self.has_finished = cause is None
 
     @classmethod
-    def of(cls, run: Any, cause: str) -> "BasisChanged":
+    def of(cls, run: Any, cause: str | Reason) -> "BasisChanged":
         return cls({"kind": run.kind, "lease": run.name, "basis": "changed"}, cause)
 
     def __str__(self) -> str:
@@ -115,6 +123,7 @@ class CheckFailed(LeaseError):
     """A job's result is wrong, so its period has failed until `leasectl retry`."""
 
     reason: str
+    _finding = say.CHECK_FAILED.code
 
     def __init__(self, run: str, reason: str) -> None:
         super().__init__(run, reason)
@@ -122,6 +131,10 @@ class CheckFailed(LeaseError):
 
     def __str__(self) -> str:
         return say.CHECK_FAILED(self.args[0], self.reason)
+
+
+def did_not_begin(run: str, reason: Reason) -> LeaseError:
+    return LeaseError(reason.with_prefix(f"{run} did not begin: "))
 
 
 def refusal(result: Json) -> LeaseError:

@@ -10,16 +10,19 @@ from . import _say as say
 from ._db.database import Source, check_source
 from ._errors import LeaseLost, Rollback
 from ._item import Item
-from ._job.output.entries import column_text
+from ._job.output.model_columns import sql_of
 from ._job.transactions import Transactions
-from ._money.transfer_attempt import Options, Sending, put_off
-from ._money.transfer import BankUnavailable as BankUnavailable  # pickles of release 0.6.0 look for these here
+from ._money import names
+from ._money.held_transfer import SenderOptions
+from ._money.transfer import BankUnavailable as BankUnavailable  # Pickles of release 0.6.0 look for these here.
 from ._money.transfer import Transfer as Transfer
 from ._money.transfer import TransferRefused as TransferRefused
+from ._money.transfer_attempt import TransferAttempt, put_off
 from ._types import DatabaseSource, OutputColumn
 from ._wire import Json, reason_of
 
-WAIT_S, KEYS_LAST_MIN_S = 10, 600
+WAIT_S = 10  # A transfer whose record cannot be used is tried again after this long.
+KEYS_LAST_MIN_S = 600
 
 
 class Sender:
@@ -62,22 +65,25 @@ class Sender:
         if self._database is None:
             raise ValueError("a Sender needs the database of its job: pass database=")
         check_source(self._database)
-        if not all(callable(one or send) for one in (send, find, hold, record, returned)):
+        functions = [send, *filter(None, (find, hold, record, returned))]
+        if not all(map(callable, functions)):
             raise TypeError("a Sender's send, find, hold, record and returned are functions")
         seconds = keys_last.total_seconds() if isinstance(keys_last, timedelta) else keys_last
         if seconds is not None and not seconds >= KEYS_LAST_MIN_S:
             raise ValueError(say.KEYS_LAST_SHORT(KEYS_LAST_MIN_S, seconds))
-        column = payee if payee is None or isinstance(payee, str) else column_text(payee)
-        self._options = Options(send, find, hold, record, returned, seconds, column)
+        column = None if payee is None else sql_of(payee)
+        self._options = SenderOptions(
+            send=send, find=find, hold=hold, record=record, returned=returned, keys_last=seconds, payee=column
+        )
 
     def __call__(self, item: Item) -> Json | None:
-        if item.name.count("/") < 3:
+        if not names.is_transfer(item.name):
             item.fail(say.NO_TRANSFER(), retry=False)
             return None
         with contextlib.closing(Transactions(self._database)) as transactions:
             try:
-                return Sending(self._options, item, transactions).run()
+                return TransferAttempt(self._options, item, transactions).execute()
             except (Rollback, LeaseLost):
                 raise
-            except Exception as error:  # its own statements, which carry nothing of the user's
+            except Exception as error:  # One of the Sender's own statements has failed, so the text is safe to send.
                 put_off(item, WAIT_S, f"its record cannot be used: {reason_of(error).splitlines()[0]}")

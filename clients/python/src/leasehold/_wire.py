@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 from uuid import UUID
 
 from . import _say as say
-from ._message import shorten
+from ._message import Reason, shorten
 
 Json = dict[str, Any]
 T = TypeVar("T")
@@ -98,8 +98,10 @@ def check_payload(payload: Json | None) -> Json | None:
     return dict(json.loads(text))
 
 
-def reason_of(cause: str | BaseException) -> str:
-    text = cause if isinstance(cause, str) else f"{type(cause).__name__}: {cause}"
+def reason_of(cause: str | Reason | BaseException) -> str:
+    text = str(cause) if isinstance(cause, Reason) else cause
+    if not isinstance(text, str):
+        text = f"{type(cause).__name__}: {cause}"
     return _NOT_IN_NAMES.sub(" ", shorten(text, REASON_CHARACTERS)).strip() or "no reason given"
 
 

@@ -4,12 +4,11 @@ import contextlib
 import re
 import zoneinfo
 from datetime import date, datetime, time, timedelta, timezone, tzinfo
-from typing import Literal
-
-from .._wire import Json
+from typing import Literal, NamedTuple
 
 YEAR_MIN = 2000
 FAR = timedelta(days=366)
+# By default, a job's first call settles at most this many periods. Later calls search as many for late changes.
 _RECENT = {"day": 7, "week": 4, "month": 3}
 _SPELLINGS = {
     "day": ("%Y-%m-%d", "%Y%m%d"),
@@ -72,32 +71,40 @@ class Calendar:
             raise ValueError(f"invalid calendar: a period is a 'day', 'week' or 'month', not {every!r}")
         if catch_up is not None and not (isinstance(catch_up, int) and catch_up >= 0):
             raise ValueError(f"invalid calendar: catch_up must be a number of periods, not {catch_up!r}")
-        self.every, self.first, self.zone, self.catch_up = every, first, str(zone), catch_up
-        self.delay, self.late_after = _duration("delay", delay), _duration("late_after", late_after)
-        self._zone, self._recent = zone_of(self.zone), _RECENT[every]
+        self.every = every
+        self.first = first
+        self.zone = str(zone)
+        self.catch_up = catch_up
+        self.delay = _duration("delay", delay)
+        self.late_after = _duration("late_after", late_after)
         self.column_zone = None if column_zone is None else str(column_zone)
+        self._recent = _RECENT[every]
+        self._zone = zone_of(self.zone)
         self._column_zone = zone_of(self.column_zone or self.zone)
         self._first_day, self._spelling = _read_first(every, first)
 
     def _name(self, number: int) -> str:
-        """Periods are numbered from 0."""
+        """Returns a period's name. The first period has the number 0."""
         return self._day(number).strftime(self._spelling)
 
     def _period(self, number: int) -> Period:
-        start, end = (self._midnight(one).astimezone(self._column_zone) for one in (number, number + 1))
+        start = self._midnight(number).astimezone(self._column_zone)
+        end = self._midnight(number + 1).astimezone(self._column_zone)
         return Period(self._name(number), (start, end))
 
     def _number(self, name: str) -> int | None:
-        """Negative before the first period. None if this calendar would not spell a period so."""
-        if not (reading := read_name(name)):
+        """Returns None if this calendar spells no period that way. Before the first period, the number is negative."""
+        days = read_name(name)
+        if days is None:
             return None
-        number = self._number_at(reading[0])
+        number = self._number_at(days.first)
         return number if self._name(number) == name else None
 
     def _count_due(self, at: datetime) -> int:
         if self._midnight(0) > at + FAR:
             raise ValueError(f"invalid calendar: first ({self.first}) is more than a year in the future")
-        return max(0, self._number_at((at.astimezone(timezone.utc) - self.delay).astimezone(self._zone).date()))
+        latest_end = at.astimezone(timezone.utc) - self.delay
+        return max(0, self._number_at(latest_end.astimezone(self._zone).date()))
 
     def _day(self, number: int) -> date:
         return days_after(self._first_day, self.every, number)
@@ -108,32 +115,44 @@ class Calendar:
         return (day - self._first_day).days // (7 if self.every == "week" else 1)
 
     def _midnight(self, number: int) -> datetime:
-        """The detour through UTC moves a midnight that a zone skips."""
+        """Returns a period's first instant. Converting to UTC and back moves a midnight that the zone skips."""
         return datetime.combine(self._day(number), time(), self._zone).astimezone(timezone.utc).astimezone(self._zone)
 
 
+class NamedDays(NamedTuple):
+    """The day, week or month that a period's name stands for."""
+
+    first: date
+    every: str
+
+
 def days_after(day: date, every: str, count: int) -> date:
-    """The first day of the period that comes `count` periods later."""
+    """Returns the first day of the period that comes `count` periods later."""
     if every != "month":
         return day + timedelta(days=count * (7 if every == "week" else 1))
     year, month = divmod(day.year * 12 + day.month - 1 + count, 12)
     return date(year, month + 1, 1)
 
 
-def read_name(name: str) -> tuple[date, str] | None:
-    """The first day and the length of the period that a person would take the name for, such as 2026-6 or 2026/06."""
+def read_name(name: str) -> NamedDays | None:
+    """Reads a period's name as a person would, in any usual spelling, such as 2026-6 or 2026/06."""
     for every, pattern in _READINGS.items():
-        if found := pattern.fullmatch(name):
-            numbers = [*(int(one) for one in found.groups() if one), 1][:3]
+        if match := pattern.fullmatch(name):
+            numbers = [int(digits) for digits in match.groups() if digits]
             with contextlib.suppress(ValueError, OverflowError):
-                day = _monday_of(*numbers[:2]) if every == "week" else date(*numbers)
-                return (day, every) if 1 < day.year < date.max.year else None
+                day = _first_day_of(every, numbers)
+                return NamedDays(day, every) if date.min.year < day.year < date.max.year else None
     return None
 
 
-def _monday_of(year: int, week: int) -> date:
-    """Other numberings than ISO's have a week 0, or a week 53 in every year."""
-    return date.fromisocalendar(year, 1, 1) + timedelta(weeks=week - 1)
+def _first_day_of(every: str, numbers: list[int]) -> date:
+    if every == "day":
+        return date(*numbers)
+    year, number = numbers
+    if every == "month":
+        return date(year, number, 1)
+    # Other numberings than ISO's have a week 0, or a week 53 in every year, which fromisocalendar would refuse.
+    return date.fromisocalendar(year, 1, 1) + timedelta(weeks=number - 1)
 
 
 def zone_of(name: str) -> tzinfo:
@@ -151,13 +170,14 @@ def zone_of(name: str) -> tzinfo:
 
 
 def _read_first(every: str, first: object) -> tuple[date, str]:
-    reading = read_name(first) if isinstance(first, str) else None
-    if reading and reading[0].year < YEAR_MIN:
+    """Returns the calendar's first day, and the format in which its periods are spelled."""
+    days = read_name(first) if isinstance(first, str) else None
+    if days and days.first.year < YEAR_MIN:
         raise ValueError(f"invalid calendar: first ({first}) is before the year {YEAR_MIN}")
-    if reading and (every != "month" or reading[0].day == 1):
+    if days and (every != "month" or days.first.day == 1):
         for spelling in _SPELLINGS[every]:
-            if reading[0].strftime(spelling) == first:
-                return reading[0], spelling
+            if days.first.strftime(spelling) == first:
+                return days.first, spelling
     raise ValueError(f"invalid calendar: first must be a {every} such as {_EXAMPLES[every]}, not {first!r}")
 
 
@@ -166,11 +186,3 @@ def _duration(name: str, value: float | timedelta) -> timedelta:
     if not 0 <= seconds <= FAR.total_seconds():
         raise ValueError(f"invalid calendar: {name} must be from 0 to {FAR.days} days, not {seconds} seconds")
     return timedelta(seconds=seconds)
-
-
-def period_in(plan: Json, name: str) -> Period:
-    """With the bounds that its plan has."""
-    if "zone" not in plan:
-        return Period(name)
-    start, end = (datetime.fromisoformat(plan[key]).astimezone(zone_of(plan["zone"])) for key in ("start", "end"))
-    return Period(name, (start, end))

@@ -6,23 +6,28 @@ from collections.abc import Callable
 from typing import NamedTuple, NoReturn
 
 from .. import _say as say
-from .._errors import Final, Held, LeaseError
+from .._errors import Final, Held, LeaseError, did_not_begin
 from .._link.kafka import log
+from .._message import Reason
 from .._run import Run
 from .._wire import Json, fields, millis, parse_time, reason_of
-from .rules import period_decision as decision
-from .store import database_identity as place
 from .calendar import Period
+from .checks import period_format, readiness
+from .period.attempt import PeriodAttempt
+from .period.ending import PeriodEnding
+from .period.facts import PeriodFacts
+from .period.halts import Blocked, Closed, ForeignRows, Waiting
+from .period.held_period import HeldPeriod
+from .rules import period_decision
 from .rules.period_decision import Action
-from .period.facts import Findings
-from .spec import Job
-from .output.output import Output
-from .store.job_store import PERIOD, PeriodState, Record, Row
-from .period.attempt import Blocked, Closed, Foreign, Settlement, Waiting
 from .shutdown import Stop, Stopped
+from .spec import JobSpec
+from .store import database_identity, leftovers
+from .store.job_row import PERIOD, JobRow, PeriodState
+from .store.job_store import JobStore
 from .transactions import Transactions
 
-SKEW_S = 10  # a host whose clock is ahead by no more waits, because it may have only this one call
+SKEW_S = 10  # A host whose clock is ahead by at most this much waits, because it may get only this one call.
 
 
 class Outcome(enum.Enum):
@@ -37,13 +42,9 @@ class Outcome(enum.Enum):
     @property
     def exit_status(self) -> int:
         """For a process that a scheduler launches: 0 if nothing is owed, 69 for STOPPED, and 75 to try again later."""
-        return 0 if self in (Outcome.FINISHED, Outcome.ALREADY_FINISHED) else 69 if self is Outcome.STOPPED else 75
-
-
-_OF_RECORD: dict[object, Outcome] = {
-    PeriodState.FINISHED: Outcome.ALREADY_FINISHED,
-    PeriodState.CLOSED: Outcome.STOPPED,
-}
+        if self in (Outcome.FINISHED, Outcome.ALREADY_FINISHED):
+            return 0
+        return 69 if self is Outcome.STOPPED else 75
 
 
 class Host(NamedTuple):
@@ -51,157 +52,200 @@ class Host(NamedTuple):
 
     holder: Callable[[], str]
     start: Callable[[Period, Json, Callable[[Json], bool], str | None], Run]
-    """Takes the start's further fields, a `gives_up` function, and the basis in the period's record."""
+    """Starts a period's run. It also takes further fields, a `gives_up` function, and the period's stored basis."""
     report: Callable[[str, Json], Json]
-    """Takes the period's name."""
+    """Sends a report about the period with that name, and returns the coordinator's answer."""
     stop: Stop
 
 
-class Patience:
-    """Ends the wait for the period's own lease once its holder has renewed it. A crashed holder is waited out."""
+class _PeriodStart:
+    """Asks for a period's lease, and decides how long to queue for it."""
 
-    def __init__(self, kind: str, name: str, holder: str) -> None:
-        self._own, self._holder = (kind, name), holder
-        self._seen: tuple[object, object] | None = None
+    def __init__(
+        self, job: JobSpec, period: Period, host: Host, transactions: Transactions, stored_basis: str | None
+    ) -> None:
+        self._lease = job.kind, f"{job.name}/{period}"
+        self._period = period
+        self._host = host
+        self._holder = host.holder()
+        self._stored_basis = stored_basis
+        self._first_seen_grant: tuple[object, object] | None = None
+        self.database = database_identity.find(transactions)
 
-    def is_own(self, result: Json) -> bool:
-        blocker = result.get("held_by", {})
-        return (blocker.get("kind"), blocker.get("lease")) == self._own
+    def request(self, *, again: bool = False) -> Run:
+        payload = {"place": self.database} if self.database else None
+        data = fields(again=again or None, payload=payload)
+        return self._host.start(self._period, data, self._gives_up, self._stored_basis)
 
-    def has_ended(self, result: Json) -> bool:
-        if not self.is_own(result):
-            return result.get("reason") == "paused"
-        blocker = result["held_by"]
-        self._seen = self._seen or (blocker.get("fence"), blocker.get("until"))
-        return blocker.get("holder") == self._holder or self._seen != (blocker.get("fence"), blocker.get("until"))
+    def is_period_held(self, refusal: Json) -> bool:
+        """Whether the period's own lease is in the way, and not another run over the same rows."""
+        blocker = refusal.get("held_by", {})
+        return (blocker.get("kind"), blocker.get("lease")) == self._lease
+
+    def _gives_up(self, refusal: Json) -> bool:
+        """A holder of the period that renews its lease is alive, and will do the work. A crashed one is waited out."""
+        if self._host.stop.is_asked:
+            return True
+        if not self.is_period_held(refusal):
+            return refusal.get("reason") == "paused"
+        blocker = refusal["held_by"]
+        grant = blocker.get("fence"), blocker.get("until")
+        self._first_seen_grant = self._first_seen_grant or grant
+        return blocker.get("holder") == self._holder or grant != self._first_seen_grant
 
 
-class Call:
-    def __init__(self, job: Job, period: Period, host: Host, transactions: Transactions) -> None:
-        self._job, self._period, self._host, self._transactions = job, period, host, transactions
+class PeriodCall:
+    """tests/clients/rules/calls.txt has the outcome for each state of the record and of the lease."""
+
+    def __init__(self, job: JobSpec, period: Period, host: Host, transactions: Transactions) -> None:
+        self._job = job
+        self._period = period
+        self._host = host
+        self._transactions = transactions
         self._label = job.run_of(period.name)
-        self._record = Record(self._label)
+        self._store = JobStore(self._label)
         self.is_closed = False
         """Whether the coordinator has said that an operator closed the period."""
         self.has_compared = False
         """Whether this call has finished the period, and has found its basis unchanged when it did."""
 
-    def settle(self, is_table_new: bool = False) -> Outcome:
-        rows = self._record.read_or_create(self._transactions)
-        if rows and self._record.find_leftovers(self._transactions):
-            self._warn(say.RECORD_LEFT_OVER(), "blocked")
-            raise LeaseError(f"{self._label} did not begin: {say.RECORD_LEFT_OVER()}")
-        period = (rows or {}).get(PERIOD, Row())
-        if outcome := _OF_RECORD.get(period.state):
-            return self._logged(outcome)
+    def settle(self, *, is_table_new: bool = False) -> Outcome:
+        """`is_table_new` says that the caller has created leasehold_job, so that it cannot show earlier attempts."""
+        rows = self._store.read_or_create(self._transactions)
+        if rows is None:
+            rows = {}
+            is_table_new = True
         if not rows:
             self._check_format()
+        elif leftovers.is_left_over(self._transactions, self._label):
+            self._refuse(say.RECORD_LEFT_OVER.reason())
+        row = rows.get(PERIOD, JobRow())
+        if row.state is PeriodState.FINISHED:
+            return self._logged(Outcome.ALREADY_FINISHED)
+        if row.state is PeriodState.CLOSED:
+            return self._logged(Outcome.STOPPED)
         try:
-            return self._ask(rows or {}) or self._attempt(is_table_new or rows is None, period.basis)
+            return self._decide_without_lease(rows) or self._start_and_attempt(is_table_new, row.basis)
         except Waiting as waiting:
-            self._report("waiting", str(waiting))
-            return self._logged(Outcome.NOT_READY, f": {waiting}")
-        except Foreign as foreign:
-            self._report("foreign", str(foreign))
-            raise LeaseError(say.FOREIGN_ROWS_REFUSAL(self._label, foreign)) from None
+            self._report("waiting", waiting.reason)
+            return self._logged(Outcome.NOT_READY, f": {waiting.reason}")
+        except ForeignRows as foreign:
+            self._report("foreign", foreign.reason)
+            raise LeaseError(say.FOREIGN_ROWS_REFUSAL.reason(self._label, foreign.reason)) from None
         except Blocked as blocked:
-            self._warn(str(blocked), "blocked")
-            raise LeaseError(f"{self._label} did not begin: {blocked}") from None
+            self._refuse(blocked.reason)
         except Closed:
             return self._logged(Outcome.STOPPED)
         except Stopped:
             log.warning("%s has stopped, because its process or client is ending", self._label)
             return Outcome.STOPPED
 
+    # ---- before the start ----
+
     def _check_format(self) -> None:
-        """Comes before the period has a record or a lease, because afterwards it cannot get another name."""
-        if reason := Output(self._job.output, self._period).find_wrong_format(self._transactions):
+        """This comes before the period has a record or a lease, because afterwards it cannot get another name."""
+        if reason := period_format.find_wrong_format(self._job, self._period, self._transactions):
             self._warn(reason, "blocked")
             raise ValueError(reason)
 
-    def _ask(self, rows: dict[str, Row]) -> Outcome | None:
-        """Finds out without a lease, and so without freezing a row, whether the period must wait or is cancelled."""
-        findings = Findings(self._job, self._period, rows)
-        findings.add_readiness(self._transactions)
-        action, cause = decision.at_beginning(findings)
-        reason = findings.explain(cause) if cause and action is Action.WAIT else None
-        if not (reason or self._job.calendar or self._job.after):
+    def _decide_without_lease(self, rows: dict[str, JobRow]) -> Outcome | None:
+        """Returns the outcome if the period must wait or is cancelled, so that no guarded row is frozen in vain."""
+        job = self._job
+        obstacle = self._find_reason_to_wait(rows)
+        if not (obstacle or job.calendar or job.after):
             return None
-        answer = self._report(reason and "waiting", reason)
-        if answer.get("state") == "cancelled":
+        answer = self._report("waiting", obstacle) if obstacle else self._report()
+        state = answer.get("state")
+        if state == "cancelled":
             self.is_closed = answer.get("code") in ("paid_elsewhere", "abandoned")
             return Outcome.STOPPED if self.is_closed else self._logged(Outcome.STOPPED)
-        if reason and answer.get("state") not in ("finished", "failed"):  # those need more than patience
-            return self._logged(Outcome.NOT_READY, f": {reason}")
-        if self._job.calendar and "time" in answer:
-            self._await_end(self._period.end.timestamp() + self._job.calendar.delay.total_seconds(), answer["time"])
+        # Waiting does not help a run that has ended. Its start is refused, and the call then finds out what it needs.
+        if obstacle and state not in ("finished", "failed"):
+            return self._logged(Outcome.NOT_READY, f": {obstacle}")
+        if job.calendar and "time" in answer:
+            self._wait_until_due(self._period.end.timestamp() + job.calendar.delay.total_seconds(), answer["time"])
         return None
 
-    def _await_end(self, due_at: float, coordinators_time: str) -> None:
-        if (early_s := due_at - parse_time(coordinators_time).timestamp()) > SKEW_S:
-            reason = say.CLOCK_AHEAD(round(early_s))
+    def _find_reason_to_wait(self, rows: dict[str, JobRow]) -> Reason | None:
+        facts = PeriodFacts(self._job, rows)
+        facts.add_readiness(readiness.check(self._job, self._period, self._transactions))
+        action, cause = period_decision.at_beginning(facts)
+        return facts.explain(cause) if cause and action is Action.WAIT else None
+
+    def _wait_until_due(self, due_at: float, coordinators_time: str) -> None:
+        early_s = due_at - parse_time(coordinators_time).timestamp()
+        if early_s > SKEW_S:
+            reason = say.CLOCK_AHEAD.reason(round(early_s))
             log.warning("%s does not begin, because %s", self._label, reason)
             raise Waiting(reason)
         time.sleep(max(0, early_s))
 
-    def _attempt(self, is_table_new: bool, stored_basis: str | None) -> Outcome:
-        patience = Patience(self._job.kind, f"{self._job.name}/{self._period}", self._host.holder())
-        # A new SQLite file is a new trial of a program, and declared output shows that it has no payouts.
+    # ---- the start and its refusals ----
+
+    def _start_and_attempt(self, is_table_new: bool, stored_basis: str | None) -> Outcome:
+        # A new SQLite file is a new trial of a program, and its declared output shows that nothing is paid in it.
         is_trial = is_table_new and self._job.deletes_output and self._transactions.is_sqlite
-        here = place.find(self._transactions)
-
-        def gives_up(result: Json) -> bool:
-            return self._host.stop.is_asked or patience.has_ended(result)
-
-        def start(**more: bool) -> Settlement:
-            stop, data = self._host.stop, more | fields(payload=here and {"place": here})
-            run = self._host.start(self._period, data, gives_up, stored_basis)
-            return Settlement(run, self._job, self._period, self._transactions, stop, self._warn)
-
+        start = _PeriodStart(self._job, self._period, self._host, self._transactions, stored_basis)
         try:
-            settlement = start()
+            run = start.request()
         except Held as refusal:
             if self._host.stop.is_asked:
                 raise Stopped from refusal
-            if not patience.is_own(refusal.result) and refusal.reason != "paused":
-                raise
-            return self._logged(Outcome.STOPPED if refusal.reason == "paused" else Outcome.ELSEWHERE)
-        except Final as refusal:
-            if (state := refusal.result.get("state")) == "cancelled":
+            if refusal.reason == "paused":
                 return self._logged(Outcome.STOPPED)
-            row = self._record.read(self._transactions).get(PERIOD, Row())
-            if state == "finished" and row.state in (PeriodState.COMPLETE, PeriodState.FINISHED):
-                self._record.mark_finished(self._transactions)
-                return self._logged(Outcome.ALREADY_FINISHED)
-            if state != "finished" and not is_trial:
-                raise LeaseError(say.NEEDS_OPERATOR(self._label)) from refusal
-            if self._job.is_release:  # it has been reopened, or a restore has lost its record
-                return self._finish(start(again=True), False)
-            if here and (there := refusal.result.get("place", here)) != here:
-                self._leave_alone(say.FINISHED_IN_COPY(there, here))
-            settlement = start(again=True)
-            if not is_trial:
-                settlement.disown("has finished")
-            log.warning("%s had ended, but its SQLite file is new, so it begins again", self._label)
-        return self._finish(settlement, is_table_new and not is_trial and not self._job.is_release)
+            if start.is_period_held(refusal.result):
+                return self._logged(Outcome.ELSEWHERE)
+            raise
+        except Final as refusal:
+            if outcome := self._outcome_of_ended_run(refusal, is_trial):
+                return outcome
+            run = self._start_again(start, refusal, is_trial)
+        # Neither a trial nor a release pays twice if its record is lost.
+        return self._attempt(run, is_table_new=is_table_new and not (is_trial or self._job.is_release))
 
-    def _finish(self, settlement: Settlement, is_table_new: bool) -> Outcome:
-        settlement.settle(is_table_new)
-        self.has_compared = settlement.has_compared
-        for doubt in settlement.doubts:
-            self._warn(doubt, "changed")
+    def _outcome_of_ended_run(self, refusal: Final, is_trial: bool) -> Outcome | None:
+        """Returns None if this database lacks the result of the run."""
+        state = refusal.result.get("state")
+        if state == "cancelled":
+            return self._logged(Outcome.STOPPED)
+        row = self._store.read_period(self._transactions)
+        if state == "finished" and row.state in (PeriodState.COMPLETE, PeriodState.FINISHED):
+            self._store.mark_finished(self._transactions)
+            return self._logged(Outcome.ALREADY_FINISHED)
+        if state != "finished" and not is_trial:
+            raise LeaseError(say.NEEDS_OPERATOR(self._label)) from refusal
+        return None
+
+    def _start_again(self, start: _PeriodStart, refusal: Final, is_trial: bool) -> Run:
+        """Only a release or a trial may repeat a run that has ended. Any other job might pay the period twice."""
+        if self._job.is_release:  # Its period has been redone, or a restore has lost its record.
+            return start.request(again=True)
+        finished_in = refusal.result.get("place", start.database)
+        if start.database and finished_in != start.database:
+            # The lease stays finished. The record keeps the refusal, because the coordinator forgets after 30 days.
+            self._store.set_state(self._transactions, PeriodState.MUST_START_OVER)
+            self._refuse(say.FINISHED_IN_COPY.reason(finished_in, start.database))
+        run = start.request(again=True)
+        if not is_trial:
+            PeriodEnding(self._held(run)).fail_without_record("has finished")
+        log.warning("%s had ended, but its SQLite file is new, so it begins again", self._label)
+        return run
+
+    def _attempt(self, run: Run, *, is_table_new: bool) -> Outcome:
+        finished = PeriodAttempt(self._held(run), self._host.stop).execute(is_table_new=is_table_new)
+        self.has_compared = finished.has_compared
+        for report in finished.reports:
+            self._warn(report, "changed")
         return self._logged(Outcome.FINISHED)
 
-    def _leave_alone(self, reason: str) -> NoReturn:
-        """The lease stays finished. The record remembers, because the coordinator forgets it after 30 days."""
-        self._record.mark(self._transactions, PeriodState.MUST_START_OVER)
-        self._warn(reason, "blocked")
-        raise LeaseError(f"{self._label} did not begin: {reason}") from None
+    def _held(self, run: Run) -> HeldPeriod:
+        return HeldPeriod(run, self._job, self._period, self._transactions, warn=self._warn)
 
-    def _report(self, code: str | None, reason: str | None) -> Json:
-        data = fields(code=code, reason=reason and reason_of(reason), after=self._job.after)
-        data |= fields(approve_ms=millis(self._job.approve_within))
-        return self._host.report(self._period.name, data)
+    # ---- reports ----
+
+    def _refuse(self, reason: Reason) -> NoReturn:
+        self._warn(str(reason), "blocked")
+        raise did_not_begin(self._label, reason) from None
 
     def _warn(self, reason: str, code: str = "unprotected") -> None:
         log.warning("%s: %s", self._label, reason)
@@ -210,6 +254,14 @@ class Call:
         except LeaseError as error:
             log.warning(say.REPORT_LOST(self._label, error))
 
+    def _report(self, code: str | None = None, reason: str | Reason | None = None) -> Json:
+        """A report without a code takes the period's earlier report back."""
+        data = fields(code=code, reason=reason_of(reason) if reason else None, after=self._job.after)
+        if self._job.release:
+            data |= fields(approve_ms=millis(self._job.release.approve_within_s))
+        return self._host.report(self._period.name, data)
+
     def _logged(self, outcome: Outcome, detail: str = "") -> Outcome:
-        (log.warning if outcome is Outcome.STOPPED else log.info)("%s %s%s", self._label, outcome.value, detail)
+        write = log.warning if outcome is Outcome.STOPPED else log.info
+        write("%s %s%s", self._label, outcome.value, detail)
         return outcome

@@ -1,12 +1,15 @@
-"""The loop of one part: each call of the user's function commits together with the position that it returns."""
+"""The loop of one part: each call of the user's function commits together with the position that it returns.
+
+Pickles name this module for `Part` and `DONE`, so those must stay here.
+"""
 
 import contextlib
 import enum
 import importlib
 import inspect
 import json
-from collections.abc import Callable, Container, Iterator
-from dataclasses import dataclass
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final
 
@@ -14,24 +17,24 @@ from .. import _backend, _frameworks
 from .. import _say as say
 from .._attempt import managed
 from .._attempt.attempt import Attempt
-from .._attempt.checks import Basis, Check, ChunkScope, Hold, Moment, Route, chunk_scope
-from .._attempt.ledger import Fact
-from .._basis import pin
-from .._db import sql
-from .._errors import BasisChanged, CheckFailed, LeaseError, LeaseLost, NotCommitted
+from .._attempt.checks import Basis, ChunkScope
+from .._errors import BasisChanged, CheckFailed, LeaseLost
 from .._frameworks import hooks
 from .._link.kafka import log
 from .._types import DatabaseSource
-from .._wire import Json, encode
-from .calendar import Period, period_in
-from .store.part_note import Note, Sampler
+from .calendar import Period
+from .loop import chunk_transaction
+from .loop.output_monitor import OutputMonitor
+from .loop.positions import VisitedPositions, position_text
 from .output.output import Output
-from .store.job_store import PERIOD, PartState, PeriodState, Record, Row
-from .transactions import Open, Transactions, stand_in
+from .store.job_row import PERIOD, JobRow, PartState, part_key
+from .store.job_store import JobStore
+from .store.part_note import PartNote
+from .transactions import OpenTransaction, Transactions, stand_in
 
-POSITION_BYTES = 10000
-POSITIONS_KEPT = 100_000  # of a part; after that, one for each doubling still finds any circle
-AUDIT_COMMITS = 1  # a chunk that commits more often elsewhere, and writes nothing itself, has its output there
+# A chunk may commit an audit row in another transaction. If it commits there more often, and writes nothing in its own
+# transaction, its output must be there.
+AUDIT_COMMITS = 1
 
 
 class Done(enum.Enum):
@@ -53,9 +56,13 @@ class Chunk:
     parts: int
 
     def __init__(self, part: "Part", position: Any, connection: Any, period: Period | None = None) -> None:
-        self.period, self.fence, self.part, self.parts = part.period, part.fence, part.number, part.count
+        self.period = part.period
+        self.fence = part.fence
+        self.part = part.number
+        self.parts = part.count
         self._position = position
-        self._connection, self._has_lent = connection, False
+        self._connection = connection
+        self._is_connection_used = False
         self._session: Any = None
         self._period = period or Period(part.period)
 
@@ -81,8 +88,8 @@ class Chunk:
 
     @property
     def connection(self) -> Any:
-        """Django's, SQLAlchemy's or the driver's, as the job's database is."""
-        self._has_lent = True
+        """The transaction's connection. It is Django's, SQLAlchemy's or the driver's, as the job's database is."""
+        self._is_connection_used = True
         return self._connection
 
     @property
@@ -98,20 +105,21 @@ class Chunk:
 Work = Callable[[Chunk], Any]
 
 
-class Progress:
-    """What a part tells its attempt. This one is for another process, which reads no watched query."""
+class LoopListener:
+    """How a part's loop talks to its attempt. This base class serves a part in another process, which has none."""
 
-    last_state = PartState.ENDED
+    final_state = PartState.ENDED
+    """The state of a part whose last chunk has not deferred the comparison."""
 
-    def check(self) -> None:
-        """Comes before each chunk, and raises to prevent it."""
+    def before_chunk(self) -> None:
+        """Raises to keep the next chunk from beginning."""
 
-    def defers(self, is_last: bool) -> bool:
-        """Whether a chunk's commit leaves the comparison to a later one."""
+    def defers_comparison(self, is_last: bool) -> bool:
+        """Whether the chunk commits without reading the watched queries again."""
         return True
 
-    def note(self, part: "Part", row: Row) -> None:
-        """A chunk has committed."""
+    def after_chunk(self, part: "Part", row: JobRow) -> None:
+        """Gets the part's row once a chunk has committed."""
 
 
 @dataclass(frozen=True)
@@ -133,188 +141,173 @@ class Part:
     def run(self, work: Work, database: DatabaseSource = None) -> None:
         """Commits its remaining chunks in this process. `database` is the job's; in Django it defaults to "default"."""
         attempt = stand_in({"kind": self.kind, "lease": self.name, "fence": self.fence, "claim_id": self.claim_id})
-        attempt.basis = _Verified(attempt) if self.has_pin else Basis()
+        attempt.basis = chunk_transaction.RemoteBasis(attempt) if self.has_pin else Basis()
         with contextlib.closing(Transactions(database or _frameworks.default_database())) as transactions:
-            work_through(self, work, attempt, transactions, Progress())
+            ChunkLoop(self, attempt, transactions, LoopListener()).run(work)
 
     @property
     def _key(self) -> str:
-        return key_of(self.step, self.number, self.count)
-
-    @property
-    def _record(self) -> Record:
-        return Record(f"{self.kind}/{self.name}", self.fence)
+        return part_key(self.step, self.number, self.count)
 
 
-def key_of(step: str, number: int, count: int) -> str:
-    return step if count == 1 else f"{step} {number + 1}/{count}"
-
-
-class _Verified(Basis):
-    """That of a part in another process: the pin is verified in the chunk's own transaction."""
-
-    has_checks = has_pin = True
-
-    def __init__(self, attempt: Attempt) -> None:
-        self._attempt = attempt
-
-    @contextlib.contextmanager
-    def checking(
-        self, checks: Container[Check], moment: Moment, route: Route, found: sql.Description, hold: Hold
-    ) -> Iterator[bool]:
-        attempt, scope = self._attempt, chunk_scope.get()
-        compare = Check.COMPARE in checks
-        is_due = scope is not None and scope.handle in (None, route.handle) and (compare or Check.VERIFY in checks)
-        if is_due and (cause := pin.verify(route.driver, attempt.fence, attempt.claim_id, compare)):
-            raise LeaseLost(f"{attempt} no longer holds its rows: {cause}")
-        yield is_due
-
-
-def position_text(position: Any) -> str:
-    if position is None:
-        raise TypeError("a chunk must return its last position, or leasehold.DONE if nothing is left, but not None")
+def call_function(function: Work, chunk: Chunk) -> Any:
+    """Calls one of the user's functions, and flushes its session."""
     try:
-        text = encode(position)
-    except (TypeError, ValueError) as error:
-        kinds = "a number, text, UUID, date or a tuple of those"
-        raise TypeError(f"a position must be {kinds}, not {type(position).__name__}") from error
-    if len(text) > POSITION_BYTES:
-        raise ValueError(f"a position may have at most {POSITION_BYTES} bytes, not {len(text)}")
-    return text.decode()
-
-
-def ask(work: Work, chunk: Chunk) -> Any:
-    """Calls a user's function, and flushes its session."""
-    with contextlib.ExitStack() as closing:
-        closing.callback(lambda: chunk._session and chunk._session.close())
-        result = work(chunk)
+        result = function(chunk)
         if chunk._session:
             chunk._session.flush()
+    finally:
+        if chunk._session:
+            chunk._session.close()
     if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
         raise TypeError("a job's function must have done its work when it returns, so it cannot be async or yield")
     return result
 
 
-def call(work: Work, chunk: Chunk, attempt: Attempt, scope: ChunkScope) -> Any:
-    """Like `ask`, and raises unless all that the function wrote is ready to commit."""
-    result = ask(work, chunk)
-    if Fact.REFUSED in attempt.ledger.facts:
-        raise NotCommitted(f"{attempt} cannot commit: one of its writes was refused")
-    if scope.has_pending_writes():
-        raise NotCommitted(f"{attempt}: a chunk left writes in another transaction; use chunk.session or .connection")
-    return result
+def require_boolean(result: object, function: str) -> bool:
+    """A forgotten `return` must neither pass nor fail a period, and a query's row would be true whatever it holds."""
+    if not isinstance(result, int):
+        raise TypeError(f"a job's {function} function must return True or False, not {type(result).__name__}")
+    return bool(result)
 
 
-@contextlib.contextmanager
-def transaction(transactions: Transactions, attempt: Attempt) -> Iterator[tuple[Open, ChunkScope]]:
-    token = chunk_scope.set(scope := ChunkScope(attempt))
-    try:
-        attempt.check_write()
-        with transactions.begin(attempt) as opened:
-            scope.handle = opened.handle
-            yield opened, scope
-    except Exception as error:
-        if isinstance(error, LeaseError) or sql.sqlstate(error) != "LE101":
-            raise
-        cause = sql.message_of(error).splitlines()[0]
-        raise LeaseLost(f"a fenced table refused {attempt}, whose rows need chunk.fence: {cause}") from error
-    finally:
-        chunk_scope.reset(token)
+class ChunkLoop:
+    """Commits one part's remaining chunks. It knows the job only from the plan, so it can run in any process."""
 
+    def __init__(self, part: Part, attempt: Attempt, transactions: Transactions, listener: LoopListener) -> None:
+        self._part = part
+        self._attempt = attempt
+        self._transactions = transactions
+        self._listener = listener
+        self._store = JobStore(f"{part.kind}/{part.name}", part.fence)
+        rows = self._store.read(transactions)
+        if part._key not in rows:
+            raise LeaseLost(
+                f"{attempt} has no record of its part {part._key!r}: it started over, or has another database"
+            )
+        self._row = rows[part._key]
+        """The part's row as it was last committed."""
+        self._plan = rows.get(PERIOD, JobRow()).plan
+        self._period = self._plan.period(part.period)
+        self.job_name = part.name.partition("/")[0]
+        self._monitor = OutputMonitor(self.job_name, Output(self._plan.output, self._period))
+        self._visited = VisitedPositions(part.start)
+        self._has_written = False
+        """Whether any chunk has written in its own transaction."""
+        self._has_committed_elsewhere = False
+        """Whether the present chunk has committed output in other transactions, which its failure would not undo."""
+        self._must_start_over = False
 
-def work_through(part: Part, work: Work, attempt: Attempt, transactions: Transactions, progress: Progress) -> None:
-    rows = part._record.read(transactions)
-    if part._key not in rows:
-        raise LeaseLost(f"{attempt} has no record of its part {part._key!r}: it started over, or has another database")
-    loop, row = _Loop(part, attempt, transactions, rows.get(PERIOD, Row()).plan), rows[part._key]
-    while not row.has_ended:
-        progress.check()
-        progress.note(part, row := loop.commit(work, row, progress))
+    def run(self, work: Work) -> None:
+        while not self._row.has_ended:
+            self._listener.before_chunk()
+            self._row = self._commit_chunk(work)
+            self._listener.after_chunk(self._part, self._row)
 
+    @property
+    def _position(self) -> str:
+        return self._row.position or self._part.start
 
-class _Loop:
-    """It takes the output and the bounds from the period's plan, which a part in another process can read too."""
-
-    def __init__(self, part: Part, attempt: Attempt, transactions: Transactions, plan: Json) -> None:
-        self._part, self._attempt, self._transactions, self._record = part, attempt, transactions, part._record
-        self._period = period_in(plan, part.period)
-        self._sampler = Sampler(part.name.partition("/")[0], Output(plan.get("output", ()), self._period))
-        self._positions, self._is_strict = {hash(part.start)}, "strict" in plan
-        self._has_written = self._is_torn = self._is_spoiled = False
-
-    def commit(self, work: Work, row: Row, progress: Progress) -> Row:
+    def _commit_chunk(self, work: Work) -> JobRow:
         try:
-            with transaction(self._transactions, self._attempt) as (opened, scope):
-                advanced = self._work(work, row, progress, opened, scope)
+            with chunk_transaction.begin(self._transactions, self._attempt) as (opened, scope):
+                advanced = self._do_chunk(work, opened, scope)
                 _backend.current.before_commit(self._part, opened.connection)
         except BaseException:
-            if self._is_torn or self._is_spoiled:
-                self._record_damage(row)
+            if self._has_committed_elsewhere or self._must_start_over:
+                self._record_damage()
             raise
         _backend.current.after_commit(self._part)
         return advanced
 
-    def _work(self, work: Work, row: Row, progress: Progress, opened: Open, scope: ChunkScope) -> Row:
-        before, is_seen = row.position or self._part.start, self._transactions.sees_writes
-        self._is_torn = False
-        self._record.open_chunk(opened.driver, self._part._key, row)
-        self._sampler.before_work(opened.driver, row.note)
-        chunk = Chunk(self._part, json.loads(before), opened.connection, self._period)
-        try:
-            result = call(work, chunk, self._attempt, scope)
-        finally:
-            own = managed.joined(opened.handle).get(self._attempt)
-            self._has_written |= bool(own and own.has_written) if is_seen else chunk._has_lent
-            self._attempt.updated_apart.update(scope.updated_apart)
-            self._is_torn = not self._has_written and scope.other_commits > AUDIT_COMMITS
-        was_loose = row.state is PartState.WROTE_ELSEWHERE
-        is_loose = not self._has_written and (scope.other_commits > 0 or not is_seen or was_loose)
-        if is_loose and not was_loose and result is not DONE:
-            log.warning(say.CHUNK_WROTE_APART(self._attempt))
-        is_deferred = progress.defers(result is DONE)
-        if result is DONE:
-            state = PartState.ENDED if is_deferred else progress.last_state
+    def _do_chunk(self, work: Work, opened: OpenTransaction, scope: ChunkScope) -> JobRow:
+        """Calls the user's function, and writes the part's new row in the same transaction."""
+        note = self._row.note
+        self._has_committed_elsewhere = False
+        self._store.add_chunk_marker(opened.driver, self._part._key, self._row)
+        self._monitor.before_work(opened.driver, note)
+        result = self._call_work(work, opened, scope)
+
+        is_last = result is DONE
+        is_deferred = self._listener.defers_comparison(is_last)
+        if is_last:
+            state = PartState.ENDED if is_deferred else self._listener.final_state
+            position = self._position
         else:
-            state = PartState.WROTE_ELSEWHERE if is_loose else PartState.WORKING
-        after, note = before if result is DONE else position_text(result), row.note
-        if result is not DONE and self._has_passed(before, after, row.commits):
-            note = self._note_return(note, after)
-        note, loss = self._sampler.after_work(opened.driver, note, result is DONE, scope.targets)
-        self._attempt.written.update(note.touched.writes)
-        if loss:
-            self._is_spoiled = True
-            raise BasisChanged.of(self._attempt, loss)
+            state = self._state_while_working(scope)
+            position = position_text(result)
+            note = self._check_position(position, note)
+
+        note = self._monitor.after_work(opened.driver, note, scope.targets, is_last=is_last)
+        self._attempt.written.update(note.usage.writes)
+        if self._monitor.loss:
+            self._must_start_over = True
+            raise BasisChanged.of(self._attempt, self._monitor.loss)
         if is_deferred:
-            note = note._replace(uncompared=True)
-        advanced = self._record.advance(opened.driver, self._part._key, row, state, after, note.text)
+            note = replace(note, has_uncompared_commits=True)
+
+        advanced = JobRow(commits=self._row.commits + 1, state=state, position=position, basis=note.to_text())
+        self._store.advance(opened.driver, self._part._key, self._row, advanced)
         scope.is_deferred = is_deferred
         return advanced
 
-    def _has_passed(self, before: str, after: str, commits: int) -> bool:
-        if after == before:
-            raise ValueError(f"a chunk returned the position {after} that it began at; return DONE to end")
-        if len(self._positions) < POSITIONS_KEPT or commits & (commits - 1) == 0:
-            self._positions.add(hash(before))
-        return hash(after) in self._positions
+    def _call_work(self, work: Work, opened: OpenTransaction, scope: ChunkScope) -> Any:
+        """Notes where the function has written, even if it raises."""
+        chunk = Chunk(self._part, json.loads(self._position), opened.connection, self._period)
+        try:
+            result = call_function(work, chunk)
+            chunk_transaction.require_all_writes(self._attempt, scope)
+            return result
+        finally:
+            self._has_written |= self._has_written_in(opened, chunk)
+            self._attempt.updated_apart.update(scope.updated_apart)
+            self._has_committed_elsewhere = not self._has_written and scope.other_commits > AUDIT_COMMITS
 
-    def _note_return(self, note: Note, after: str) -> Note:
-        if self._is_strict:
-            self._is_spoiled = True
-            raise CheckFailed(f"{self._part.kind}/{self._part.name}", say.POSITION_CYCLE(self._part._key, after[:100]))
-        if note.repeat:
+    def _has_written_in(self, opened: OpenTransaction, chunk: Chunk) -> bool:
+        if not self._transactions.sees_writes:
+            return chunk._is_connection_used
+        transaction = managed.joined(opened.handle).get(self._attempt)
+        return bool(transaction and transaction.has_written)
+
+    def _state_while_working(self, scope: ChunkScope) -> PartState:
+        """A part whose chunks write only in other transactions cannot be continued from its position."""
+        if self._has_written:
+            return PartState.WORKING
+        if self._row.state is PartState.WROTE_ELSEWHERE:
+            return PartState.WROTE_ELSEWHERE
+        if scope.other_commits > 0 or not self._transactions.sees_writes:
+            log.warning(say.CHUNK_WROTE_APART(self._attempt))
+            return PartState.WROTE_ELSEWHERE
+        return PartState.WORKING
+
+    def _check_position(self, position: str, note: PartNote) -> PartNote:
+        """Refuses a position that the part has had before. A job that is not strict only gets that in its note."""
+        if position == self._position:
+            raise ValueError(f"a chunk returned the position {position} that it began at; return DONE to end")
+        self._visited.add(self._position, self._row.commits)
+        if position not in self._visited:
             return note
-        reason = say.POSITION_REPEATS(self._part._key, after[:100])
+        part, excerpt = self._part, position[:100]
+        if self._plan.is_strict:
+            self._must_start_over = True
+            raise CheckFailed(f"{part.kind}/{part.name}", say.POSITION_CYCLE(part._key, excerpt))
+        if note.repetition:
+            return note
+        reason = say.POSITION_REPEATS.reason(part._key, excerpt)
         log.warning("%s: %s", self._attempt, reason)
-        return note._replace(repeat=reason)
+        return replace(note, repetition=reason)
 
-    def _record_damage(self, row: Row) -> None:
-        if self._is_torn:
+    def _record_damage(self) -> None:
+        """After a chunk has rolled back, records that no attempt may continue the output."""
+        if self._has_committed_elsewhere:
             log.warning(say.CHUNK_TORN(self._attempt))
         try:
-            with self._transactions.begin() as (_, driver, _):
-                state = PeriodState.MUST_START_OVER if self._is_spoiled else None
-                self._record.update_period(driver, state)  # refused if there is a successor
-                if self._is_torn:
-                    self._record.open_chunk(driver, self._part._key, row)
+            with self._transactions.on_driver() as driver:
+                if self._must_start_over:
+                    self._store.mark_to_start_over(driver)
+                else:
+                    self._store.touch_period(driver)
+                if self._has_committed_elsewhere:
+                    self._store.add_chunk_marker(driver, self._part._key, self._row)
         except Exception as error:
             log.warning("could not record that %s must start over: %s", self._attempt, error)

@@ -1,43 +1,47 @@
-"""The calendar and the kind that a release takes from the job that it follows, through that job's row in the record."""
+"""The calendar and the kind that a release takes from the job that it follows, through that job's own row."""
 
 from .. import _say as say
 from .._errors import LeaseError
-from .._wire import Json, fields, millis, parse_object
+from .._wire import Json
 from .calendar import Calendar
-from .store.job_store import Record
+from .store import job_table
+from .store.calendar_row import CalendarNote, calendar_of
+from .store.job_store import JobStore
 from .transactions import Transactions
 
 
-def terms_of(calendar: Calendar) -> Json:
-    """What a job's row stores of its calendar."""
-    times = {"delay_ms": calendar.delay, "late_ms": calendar.late_after}
-    terms = fields(every=calendar.every, first=calendar.first, zone=calendar.zone, catch_up=calendar.catch_up)
-    return terms | {key: millis(time.total_seconds()) or 0 for key, time in times.items()}
+def find(
+    transactions: Transactions, *, kind: str | None, release: str, job: str, first: str | None
+) -> tuple[str, Calendar]:
+    """Returns the job's kind, and the release's calendar. `kind` and `first` are the release's options."""
+    is_table_new = JobStore("").read_or_create(transactions) is None
+    texts = {} if is_table_new else job_table.read_calendars(transactions)
+    notes = {label: CalendarNote.parse(text) for label, text in texts.items()}
+    terms_by_kind = dict[str, Json]()
+    for label, note in notes.items():
+        its_kind, _, its_name = label.partition("/")
+        if note.terms and its_name == job and kind in (None, its_kind):
+            terms_by_kind[its_kind] = note.terms
+    if not terms_by_kind:
+        raise LeaseError(say.NO_CALENDAR.reason(release, job))
+    if len(terms_by_kind) > 1:
+        raise LeaseError(say.KIND_AMBIGUOUS.reason(release, " and ".join(sorted(terms_by_kind)), job))
+    kind, terms = terms_by_kind.popitem()
+    own_note = notes.get(f"{kind}/{release}")
+    if first := choose_first(first, own_note, terms["first"]):
+        return kind, calendar_of(terms, first)
+    if own_note and own_note.terms:
+        raise LeaseError(say.FIRST_LATER.reason(job, terms["first"], release, own_note.terms["first"]))
+    raise LeaseError(say.FIRST_UNKNOWN.reason(release))
 
 
-def first_of(given: str | None, own: Json | None, earlier: Json) -> str | None:
-    """As in tests/clients/rules/followers.txt. The last two are the rows of the release and of the job."""
+def choose_first(given: str | None, own_note: CalendarNote | None, first_of_job: str) -> str | None:
+    """Returns the release's first period, or None if the user must name it. See tests/clients/rules/followers.txt."""
     if given is not None:
         return given
-    first: str | None = (earlier if own is None else own).get("terms", {}).get("first")
-    return first if first and first <= earlier["terms"]["first"] else None
-
-
-def follow(
-    transactions: Transactions, kind: str | None, name: str, after: str, first: str | None
-) -> tuple[str, Calendar]:
-    """Returns the job's kind, and the release's calendar."""
-    rows = {run: parse_object(text) for run, text in Record("").read_calendars(transactions).items()}
-    kinds = [run.partition("/")[0] for run, row in rows.items() if run.partition("/")[2] == after and "terms" in row]
-    kinds = [one for one in kinds if kind in (None, one)]
-    if not kinds:
-        raise LeaseError(say.NO_CALENDAR(name, after))
-    if len(kinds) > 1:
-        raise LeaseError(say.KIND_AMBIGUOUS(name, " and ".join(sorted(kinds)), after))
-    earlier, own = rows[f"{kinds[0]}/{after}"], rows.get(f"{kinds[0]}/{name}")
-    terms = earlier["terms"]
-    if not (first := first_of(first, own, earlier)):
-        stored = (own or {}).get("terms", {}).get("first")
-        raise LeaseError(say.FIRST_LATER(after, terms["first"], name, stored) if stored else say.FIRST_UNKNOWN(name))
-    times = {"delay": terms["delay_ms"] / 1000, "late_after": terms["late_ms"] / 1000}
-    return kinds[0], Calendar(terms["every"], first=first, zone=terms["zone"], catch_up=terms.get("catch_up"), **times)
+    if own_note is None:
+        return first_of_job
+    if not own_note.terms:
+        return None
+    own_first: str = own_note.terms["first"]
+    return own_first if own_first <= first_of_job else None

@@ -9,11 +9,15 @@ from .. import _say as say
 from .._db.database import Source
 from .._wire import Json, check_name, fields
 from .output.entries import label_of
-from .store.job_store import PeriodState, Record, is_missing
+from .store.job_row import PeriodState
+from .store.job_store import JobStore
+from .store.plan import Plan
+from .store.schema import is_missing
 from .transactions import Transactions
 
-TOTALS = 50
-NAME_BYTES = DIGITS = 100
+TOTALS_MAX = 50
+TOTAL_NAME_BYTES = 100
+TOTAL_CHARACTERS = 100
 
 
 @dataclass(frozen=True)
@@ -32,50 +36,68 @@ class PeriodResult:
     """Each `change` that an operator, the `actor`, accepted halfway."""
 
     @classmethod
-    def _of(cls, period: str, plan: Json) -> "PeriodResult":
-        result = result_of(plan)
-        totals = {name: Decimal(text) for name, text in result.get("totals", {}).items()}
-        doubts, accepted = (tuple(result.get(key, ())) for key in ("doubts", "accepted"))
-        doubts += (say.CANNOT_RELEASE(plan["unsendable"]),) if "unsendable" in plan else ()
-        return cls(period, result.get("seal"), result["version"], result.get("rows", {}), totals, doubts, accepted)
+    def _of(cls, period: str, plan: Plan) -> "PeriodResult":
+        doubts = list(plan.doubts)
+        if plan.seal_fault:
+            doubts.append(say.CANNOT_RELEASE(plan.seal_fault))
+        return cls(
+            period=period,
+            seal=plan.seal,
+            version=plan.version,
+            rows=_labeled_counts(plan),
+            totals={name: Decimal(text) for name, text in (plan.totals or {}).items()},
+            doubts=tuple(doubts),
+            accepted=tuple(plan.accepted_changes),
+        )
 
 
 def read_result(database: Source, job: str, period: str) -> PeriodResult | None:
-    """`job` has its kind. In Django, it may be part of the caller's transaction, such as that of an approval."""
-    plan = read_plan(database, f"{job}/{period}")
+    """`job` includes its kind. In Django, this may run in the caller's transaction, such as that of an approval."""
+    plan = read_finished_plan(database, f"{job}/{period}")
     return None if plan is None else PeriodResult._of(period, plan)
 
 
-def read_plan(database: Source, run: str) -> Json | None:
-    """None unless the period has finished."""
+def read_finished_plan(database: Source, run: str) -> Plan | None:
+    """Returns None unless the period has finished."""
     with contextlib.closing(Transactions(database)) as transactions:
         try:
             with transactions.reading() as driver:
-                row = Record(run).read_period(driver)
+                row = JobStore(run).read_period_in(driver)
         except Exception as error:
             if not is_missing(error):
                 raise
             return None
-    return row.plan if row and row.state is PeriodState.FINISHED else None
+    return row.plan if row.state is PeriodState.FINISHED else None
 
 
-def totals_of(found: object) -> dict[str, str]:
-    """As decimal text. None, the sum of no rows in SQL, is 0."""
-    if not isinstance(found, Mapping) or len(found) > TOTALS:
-        raise TypeError(f"a job's totals function must return a dict of at most {TOTALS} names and numbers")
-    return {check_name(name, NAME_BYTES): _text_of(name, value or 0) for name, value in found.items()}
+def published_result(plan: Plan) -> Json:
+    """The result comes from the plan alone, so that a later attempt can finish a period that is complete."""
+    return fields(
+        version=plan.version,
+        rows=_labeled_counts(plan) or None,
+        totals=plan.totals or None,
+        seal=plan.seal,
+        doubts=plan.doubts or None,
+        accepted=plan.accepted_changes or None,
+        transfers=plan.transfers,
+    )
 
 
-def _text_of(name: str, value: object) -> str:
+def totals_as_text(totals: object) -> dict[str, str]:
+    """Checks what a job's totals function has returned. None counts as 0, because it is SQL's sum of no rows."""
+    if not isinstance(totals, Mapping) or len(totals) > TOTALS_MAX:
+        raise TypeError(f"a job's totals function must return a dict of at most {TOTALS_MAX} names and numbers")
+    return {check_name(name, TOTAL_NAME_BYTES): _total_as_text(name, value or 0) for name, value in totals.items()}
+
+
+def _total_as_text(name: str, value: object) -> str:
     if isinstance(value, bool) or not isinstance(value, int | Decimal):
         raise TypeError(f"the total {name} must be an int or a Decimal, not {type(value).__name__}")
-    if not Decimal(value).is_finite() or len(text := f"{Decimal(value):f}") > DIGITS:
-        raise ValueError(f"the total {name} must be a finite number of at most {DIGITS} characters")
+    text = f"{Decimal(value):f}"
+    if not Decimal(value).is_finite() or len(text) > TOTAL_CHARACTERS:
+        raise ValueError(f"the total {name} must be a finite number of at most {TOTAL_CHARACTERS} characters")
     return text
 
 
-def result_of(plan: Json) -> Json:
-    """From the plan of a complete period, so that the attempt that finishes it need not be the one that checked it."""
-    rows = {label_of(entry): count for entry, count in plan.get("rows", {}).items()}
-    more = {key: plan[key] for key in ("totals", "seal", "doubts", "accepted", "transfers") if plan.get(key)}
-    return fields(version=plan.get("version", 0), rows=rows or None) | more
+def _labeled_counts(plan: Plan) -> dict[str, int]:
+    return {label_of(entry): count for entry, count in plan.row_counts.items()}

@@ -9,7 +9,7 @@ from types import FrameType
 
 from .._errors import LeaseError
 
-GRACE_S = 20  # for the open chunk; Kubernetes and systemd kill a process after 30 s or more
+GRACE_S = 20  # An open chunk gets this long. Kubernetes and systemd kill a process after 30 s or more.
 
 
 class Stopped(LeaseError):
@@ -17,7 +17,7 @@ class Stopped(LeaseError):
 
 
 class Stop:
-    """That of one call. It takes no lock, because a signal's handler sets it."""
+    """Tells one call of a job to stop. It takes no lock, because a signal's handler sets it."""
 
     is_asked = False
 
@@ -43,7 +43,7 @@ class Calls:
                 self._changed.notify_all()
 
     def stop(self) -> None:
-        """Waits for the calls of other threads."""
+        """Asks all calls to stop, and waits for those of other threads."""
         with self._changed:
             for stop in self._threads:
                 stop.is_asked = True
@@ -57,7 +57,8 @@ def _catching_sigterm(stop: Stop) -> Iterator[None]:
     if threading.current_thread() is not threading.main_thread() or previous in (signal.SIG_IGN, None):
         yield
         return
-    pid, is_caught = os.getpid(), False
+    pid = os.getpid()
+    is_caught = False
     deadline = threading.Timer(GRACE_S, os.kill, [pid, signal.SIGTERM])
     deadline.daemon = True
 
@@ -74,8 +75,12 @@ def _catching_sigterm(stop: Stop) -> Iterator[None]:
         if callable(previous):
             previous(number, frame)
             return
-        is_final, is_caught = is_caught or os.getpid() != pid, True  # a forked child has no call to end
-        (restore if is_final else deadline.start)()
+        must_end_now = is_caught or os.getpid() != pid  # A forked child has no call to wait for.
+        is_caught = True
+        if must_end_now:
+            restore()
+        else:
+            deadline.start()
 
     signal.signal(signal.SIGTERM, handle)
     try:

@@ -1,71 +1,96 @@
-"""What the user has declared about a job."""
+"""What the user has declared about a job. `Client.settle` documents each option."""
 
-import dataclasses
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
 from typing import Any
 
-from .. import _say as say
 from .._basis import fast_digest
 from .._db.database import Source
-from .._link.kafka import log
-from .._wire import Json, check_name, fields
-from .output import table_usage as tables
+from .._message import Reason
+from .._wire import check_name
 from .calendar import Calendar, Period
 from .chunks import Chunk, Part, Work
-from .output.entries import parse_kept
+from .output.entries import as_list, parse_kept
+from .store.plan import Plan, SealColumns, Step
 
 NAME_BYTES = 100
-PARTS = 1000
+PARTS_MAX = 1000
 APPROVAL_MAX_S = 400 * 86400
 VERSION_MAX = 2**31 - 1
 
+RedoCheck = Callable[[Any, str, Plan], list[Reason]]
+"""Gets a driver, a run and its sealed plan, and says why a release might pay money twice. `_money` implements it."""
 
-@dataclasses.dataclass(frozen=True)
-class Job:
+
+@dataclass(frozen=True, kw_only=True)
+class ReleaseHooks:
+    """What a release adds to an ordinary job."""
+
+    conclude: Callable[[Chunk, Plan], Plan]
+    """Adds what the release has enqueued to the plan, in the transaction that completes the period."""
+    has_approval: bool
+    approve_within_s: float | None
+
+    def __post_init__(self) -> None:
+        if not 0 <= (self.approve_within_s or 0) <= APPROVAL_MAX_S:
+            raise ValueError(f"approve_within must be 0 to 400 days, not {self.approve_within_s} seconds")
+
+
+@dataclass(frozen=True, kw_only=True)
+class JobSpec:
     kind: str
     name: str
     calendar: Calendar | None
     steps: Mapping[str, Work]
-    counts: Mapping[str, int]
+    part_counts: Mapping[str, int]
+    """The number of parts in each step."""
     start: str
+    """The first position of each part, as JSON."""
     discard: Work | None
     guard_database: Source
     ready: Work | None
     after: str | None
+    redo_check: RedoCheck
     dispatch: Callable[[list[Part]], object] | None = None
     watch: Any = None
     output: tuple[str, ...] = ()
     keep: tuple[str, ...] = ()
     allow_empty: bool = False
     exempt: tuple[str, ...] = ()
-    checks: Mapping[str, Work] = dataclasses.field(default_factory=dict)
+    checks: Mapping[str, Work] = field(default_factory=dict)
     totals: Work | None = None
     version: int = 0
-    sealing: Json | None = None
-    """The columns of its seal."""
-    conclude: Callable[[Chunk], Json] | None = None
-    """That of a release, like the following."""
-    approve_within: float | None = None
-    is_unapproved: bool = False
+    seal_columns: SealColumns | None = None
+    release: ReleaseHooks | None = None
 
     def __post_init__(self) -> None:
-        for name in filter(None, (self.name, self.after)):
-            if "/" in check_name(name, NAME_BYTES):
+        for name in (self.name, self.after):
+            if name and "/" in check_name(name, NAME_BYTES):
                 raise ValueError(f"invalid name {name!r}: a job's name has no slash")
         for kept in self.keep:
             parse_kept(self.output, kept)
-        if not 0 <= (self.approve_within or 0) <= APPROVAL_MAX_S:
-            raise ValueError(f"approve_within must be 0 to 400 days, not {self.approve_within} seconds")
         if self.after == self.name:
             raise ValueError(f"the job {self.name} cannot come after itself")
         if type(self.version) is not int or not 0 <= self.version <= VERSION_MAX:
             raise ValueError(f"a job's version is a whole number that you raise with each change, not {self.version!r}")
-        if not all(callable(one) for one in (*self.checks.values(), self.totals, self.ready) if one is not None):
-            raise TypeError("a job's check, totals and ready are functions, which get a Chunk")
+        for function in (*self.checks.values(), self.totals, self.ready):
+            if function is not None and not callable(function):
+                raise TypeError("a job's check, totals and ready are functions, which get a Chunk")
+
+    @property
+    def label(self) -> str:
+        return f"{self.kind}/{self.name}"
+
+    def run_of(self, period: str) -> str:
+        return f"{self.label}/{period}"
+
+    def earlier_run_of(self, period: str) -> str:
+        """Returns the run of the same period in the job that `after` names."""
+        return f"{self.kind}/{self.after}/{period}"
 
     @property
     def deletes_output(self) -> bool:
-        """A job that comes after another may have sent money, so its rows must stay."""
+        """Whether it starts over by deleting its output. A job with `after` may have sent money, so it never does."""
         return self.discard is None and bool(self.output) and self.after is None
 
     @property
@@ -77,84 +102,86 @@ class Job:
         """Whether it can start over without an operator, whatever its chunks have committed."""
         return self.can_discard and not self.keep
 
+    @property
+    def is_release(self) -> bool:
+        return self.release is not None
+
+    @property
+    def is_strict(self) -> bool:
+        """Whether it uses an option that release 0.4.0 lacked. Other jobs get a report where this one is refused."""
+        planning = (self.calendar, self.output, self.version, self.after, self.ready)
+        checking = (self.checks, self.totals, self.exempt, self.allow_empty)
+        return any(planning) or any(checking)
+
     def prefers_fast_digests(self, stored_basis: str | None) -> bool:
-        """A period keeps its form. A host that lacks the fast form must start over, so the job must be able to."""
+        """A period keeps its form of digests. A host without the fast form starts over, so the job must be able to."""
         if stored_basis:
             return fast_digest.PREFIX in stored_basis
         return bool(self.output) and self.after is None and not self.keep
 
     @property
-    def is_release(self) -> bool:
-        return self.conclude is not None
+    def planned_steps(self) -> list[Step]:
+        return [Step(name, self.part_counts[name]) for name in self.steps]
 
-    @property
-    def is_strict(self) -> bool:
-        """Whether it declares more than a job of release 0.4.0 could. Others get a report where this one is refused."""
-        planned = self.calendar or self.output or self.version or self.after or self.ready
-        return bool(planned or self.checks or self.totals or self.exempt or self.allow_empty)
-
-    def find_lacks(self, has_uncompared_commits: bool) -> list[str | None]:
-        """The codes of what `leasectl doctor` reports of it."""
-        checks = {
-            say.NO_OUTPUT: not (self.output or self.discard or self.after),
-            say.NO_CHECK: self.sealing and not self.checks,
-            say.NO_APPROVAL: self.is_unapproved,
-            say.UNCOMPARED_COMMITS: has_uncompared_commits,
-            say.TABLES_UNSEEN: self.name in tables.unseen and not self.is_release,
-        }
-        # The others are logged when they are found.
-        for check in filter(checks.get, (say.NO_OUTPUT, say.NO_CHECK, say.UNCOMPARED_COMMITS)):
-            log.info(check(f"{self.kind}/{self.name}"))
-        return [check.code for check, applies in checks.items() if applies]
-
-    def run_of(self, period: str, job: str | None = None) -> str:
-        return f"{self.kind}/{job or self.name}/{period}"
-
-    def describe(self, period: Period) -> Json:
-        """The members of a period's plan that the user has declared."""
-        steps = [[step, self.counts[step]] for step in self.steps]
-        plan = fields(
-            version=self.version, steps=steps, sealed=True, output=list(self.output) or None, after=self.after
+    def declare_in(self, plan: Plan, period: Period) -> Plan:
+        """Returns the plan with what this job declares."""
+        plan = replace(
+            plan,
+            version=self.version,
+            steps=self.planned_steps,
+            has_all_steps=True,
+            output=list(self.output),
+            earlier_job=self.after,
+            is_strict=self.is_strict,
+            seal_columns=self.seal_columns,
+            is_release=self.is_release or plan.is_release,
         )
-        plan |= fields(strict=self.is_strict or None, sealing=self.sealing, release=self.is_release or None)
-        if self.calendar:
-            zone = self.calendar.column_zone or self.calendar.zone
-            plan |= {"start": period.start.isoformat(), "end": period.end.isoformat(), "zone": zone}
-        return plan
+        if not self.calendar:
+            return plan
+        zone = self.calendar.column_zone or self.calendar.zone
+        return replace(plan, start=period.start.isoformat(), end=period.end.isoformat(), zone=zone)
 
 
-def steps_of(work: Work | Mapping[str, Work], parts: int | Mapping[str, int]) -> tuple[dict[str, Work], dict[str, int]]:
-    """The steps' functions, and their numbers of parts."""
+def steps_of(work: Work | Mapping[str, Work]) -> dict[str, Work]:
     steps = dict(work) if isinstance(work, Mapping) else {"main": work}
     if not steps or not all(map(callable, steps.values())):
         raise TypeError("a job's work is a function, or a dict of names and functions")
-    if not isinstance(parts, Mapping) and parts != 1 and len(steps) > 1:
+    return steps
+
+
+def part_counts_of(parts: int | Mapping[str, int], steps: Mapping[str, Work]) -> dict[str, int]:
+    if isinstance(parts, Mapping):
+        counts = dict.fromkeys(steps, 1) | dict(parts)
+    elif parts == 1 or len(steps) == 1:
+        counts = dict.fromkeys(steps, parts)
+    else:
         raise TypeError("a job with several steps names those that have parts, as in parts={'pay': 4}")
-    counts = dict.fromkeys(steps, 1) | (dict(parts) if isinstance(parts, Mapping) else dict.fromkeys(steps, parts))
     for step, count in counts.items():
-        if check_name(step, NAME_BYTES) not in steps or not 1 <= count <= PARTS:
-            raise ValueError(f"invalid parts: {step!r} must be a step, and {count} from 1 to {PARTS}")
-    return steps, counts
+        if check_name(step, NAME_BYTES) not in steps or not 1 <= count <= PARTS_MAX:
+            raise ValueError(f"invalid parts: {step!r} must be a step, and {count} from 1 to {PARTS_MAX}")
+    return counts
 
 
 def checks_of(check: Work | Mapping[str, Work] | None) -> dict[str, Work]:
-    if check is None or isinstance(check, Mapping):
-        return dict(check or {})
-    return {getattr(check, "__name__", "").replace("<lambda>", ""): check}
+    if check is None:
+        return {}
+    if isinstance(check, Mapping):
+        return dict(check)
+    name = getattr(check, "__name__", "").replace("<lambda>", "")
+    return {name: check}
 
 
-def as_one_function(watch: Any) -> Any:
-    """A list may have functions of the period among its queries."""
+def watch_of(watch: Any) -> Any:
+    """Turns a list that has functions of the period among its queries into one such function."""
     if not (isinstance(watch, list | tuple) and any(map(callable, watch))):
         return watch
 
     def queries_of(period: Period) -> list[Any]:
-        found = (for_period(one, period) for one in watch)
-        return [query for one in found for query in (one if isinstance(one, list | tuple) else [one])]
+        return [query for member in watch for query in as_list(for_period(member, period))]
 
     return queries_of
 
 
-def for_period(declared: Any, period: Period) -> Any:
-    """`reads` and `watch` may be functions of the period."""
-    return declared(period) if callable(declared) else declared
+def for_period(option: Any, period: Period) -> Any:
+    """Returns the value of `reads` or `watch`, either of which may be a function of the period."""
+    return option(period) if callable(option) else option

@@ -15,18 +15,19 @@ from .._errors import NotCommitted
 from .._wire import Json, fields
 
 
-class Open(NamedTuple):
+class OpenTransaction(NamedTuple):
     connection: Any
-    """What the user's function gets: Django's, SQLAlchemy's or the driver's."""
+    """The connection that the user's function gets: Django's, SQLAlchemy's or the driver's."""
     driver: Any
+    """The driver's own connection. Its statements pass no hook of a framework."""
     handle: Any
-    """What `managed` knows the transaction by."""
+    """The object by which the module `managed` knows the transaction."""
 
 
 def stand_in(grant: Json) -> Attempt:
-    """An attempt that never expires here: another process's, or none at all."""
+    """Returns an attempt that never expires. It stands for one in another process, or for none if `grant` is empty."""
     blank = fields(kind="", lease="", holder="", fence=0, claim_id="", token="")
-    return Attempt(blank | grant, math.inf, Terms(1, 1, None))
+    return Attempt(blank | grant, math.inf, Terms(ttl=1, timeout=1, on_lost=None))
 
 
 def is_in_test(source: Source, driver: Any) -> bool:
@@ -39,7 +40,10 @@ def is_in_test(source: Source, driver: Any) -> bool:
 
 
 def _connection_of_test(engine: Source) -> Any:
-    return next((one for one in _backend.current.enclosed if getattr(one, "engine", None) is engine), None)
+    for connection in _backend.current.enclosed:
+        if getattr(connection, "engine", None) is engine:
+            return connection
+    return None
 
 
 class Transactions:
@@ -50,10 +54,11 @@ class Transactions:
         _frameworks.present()
         self.source = source
         self._own: Any = None
+        """The connection that this object has opened, if its source is a function."""
 
     @property
     def sees_writes(self) -> bool:
-        """False for a bare driver, whose statements pass no hook."""
+        """Whether the client sees the user's statements. Those on a bare driver pass no hook."""
         return isinstance(self.source, str) or hasattr(self.source, "raw_connection")
 
     @property
@@ -65,11 +70,19 @@ class Transactions:
         if self._own is not None and not block.is_in_test(sql.driver_of(self._own)):
             self._own.close()
 
-    def begin(self, attempt: Attempt | None = None) -> contextlib.AbstractContextManager[Open]:
-        """The attempt checks the commit. Without one, nothing does."""
+    def begin(self, attempt: Attempt | None = None) -> contextlib.AbstractContextManager[OpenTransaction]:
+        """Begins a transaction. If an attempt is given, the commit needs its lease and an unchanged basis."""
         if isinstance(self.source, str):
             return self._of_django(attempt)
-        return self._of_sqlalchemy(attempt) if hasattr(self.source, "raw_connection") else self._of_driver(attempt)
+        if hasattr(self.source, "raw_connection"):
+            return self._of_sqlalchemy(attempt)
+        return self._of_driver(attempt)
+
+    @contextlib.contextmanager
+    def on_driver(self) -> Iterator[Any]:
+        """Begins a transaction for the client's own statements, and yields its driver. No lease is checked."""
+        with self.begin() as opened:
+            yield opened.driver
 
     @contextlib.contextmanager
     def reading(self) -> Iterator[Any]:
@@ -83,25 +96,26 @@ class Transactions:
             yield sql.driver_of(db)
 
     @contextlib.contextmanager
-    def _of_django(self, attempt: Attempt | None) -> Iterator[Open]:
+    def _of_django(self, attempt: Attempt | None) -> Iterator[OpenTransaction]:
         db = sys.modules["django.db"].connections[self.source]
         if _frameworks.is_in_transaction(db):
             raise ValueError("a job commits its own chunks, so call it outside atomic() and ATOMIC_REQUESTS")
         with _working(attempt), sys.modules["django.db.transaction"].atomic(using=self.source), db.wrap_database_errors:
-            yield Open(db, sql.driver_of(db), db)
+            yield OpenTransaction(db, sql.driver_of(db), db)
             if db.needs_rollback:
                 raise NotCommitted("a transaction of the job was marked for rollback, or caught a database error")
 
     @contextlib.contextmanager
-    def _of_sqlalchemy(self, attempt: Attempt | None) -> Iterator[Open]:
+    def _of_sqlalchemy(self, attempt: Attempt | None) -> Iterator[OpenTransaction]:
         of_test = _connection_of_test(self.source)
         with contextlib.nullcontext(of_test) if of_test else self.source.connect() as connection:
             if not of_test and sql.is_autocommit(connection.connection.dbapi_connection):
                 is_sqlite = connection.dialect.name == "sqlite"
                 connection.execution_options(isolation_level="SERIALIZABLE" if is_sqlite else "READ COMMITTED")
-            with _working(attempt), connection.begin_nested() if of_test else connection.begin() as transaction:
+            begin = connection.begin_nested if of_test else connection.begin
+            with _working(attempt), begin() as transaction:
                 try:
-                    yield Open(connection, sql.driver_of(connection), connection)
+                    yield OpenTransaction(connection, sql.driver_of(connection), connection)
                 except Exception as error:
                     _frameworks.leave_read_only(self.source, error)
                     raise
@@ -109,14 +123,15 @@ class Transactions:
                     raise NotCommitted("a function of the job has ended its transaction, which only the job may do")
 
     @contextlib.contextmanager
-    def _of_driver(self, attempt: Attempt | None) -> Iterator[Open]:
+    def _of_driver(self, attempt: Attempt | None) -> Iterator[OpenTransaction]:
         self._own = self._own or self.source()
         driver = sql.driver_of(self._own)
         try:
             with _working(attempt), block.transaction(attempt or stand_in({}), driver):
-                yield Open(self._own, driver, driver)
+                yield OpenTransaction(self._own, driver, driver)
         except Exception as error:
-            if sql.is_read_only(error):  # the function may have taken it from a pool
+            if sql.is_read_only(error):
+                # The server is no longer the primary. Closing the driver keeps a pool from reusing the connection.
                 own, self._own = self._own, None
                 sql.quietly(driver.close)
                 sql.quietly(own.close)

@@ -5,7 +5,8 @@ import traceback
 from collections.abc import Iterator
 
 _CAUSES_MAX = 20  # A chain of causes can be a circle.
-_CONNECT_TIMEOUTS = ("ConnectTimeout", "ConnectTimeoutError", "ConnectionTimeoutError")  # httpx, urllib3 and aiohttp
+# These are the names of the errors in httpx, urllib3 and aiohttp.
+_CONNECT_TIMEOUTS = ("ConnectTimeout", "ConnectTimeoutError", "ConnectionTimeoutError")
 # No library's error says that a redirect came first, but its traceback does. For each library and function, this has
 # the variable that is set once a server has answered.
 _REDIRECT_VARIABLES = {
@@ -36,7 +37,7 @@ def never_connected(error: BaseException) -> bool:
 
 
 def _causes_of(error: BaseException) -> Iterator[BaseException]:
-    """The error comes first. __context__ is left out, because it may be the failure of another request."""
+    """Yields the error and its causes. __context__ is left out, because it may be the failure of another request."""
     for _ in range(_CAUSES_MAX):
         yield error
         candidates = (error.__cause__, getattr(error, "reason", None), *error.args)

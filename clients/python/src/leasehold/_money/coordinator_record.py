@@ -7,20 +7,26 @@ from .._wire import Json
 UNKNOWN = "unknown"
 
 
-class Remembered(NamedTuple):
-    """docs/reference/transfer-record.md describes the fields."""
+class CoordinatorRecord(NamedTuple):
+    """The fields have the names of the JSON's members, which docs/reference/transfer-record.md describes."""
 
     stopped: bool = False
+    """Whether an operator has cancelled or dismissed the transfer."""
     reopened: bool = False
+    """Whether an operator's retry or verdict has caused this attempt."""
     retried_after: int | None = None
+    """An operator has asked for a payment after the attempt with this fence."""
     booked: str | None = None
+    """The difference that an operator has booked for a later period, or UNKNOWN."""
     sendable_since: int | None = None
+    """When the bank may first have got the payment, in seconds since 1970."""
+    # These are the coordinator's copy of the record, which outlasts a restore of the application's database.
     payment: int | None = None
     amount: str | None = None
     key_number: int = 0
 
     @classmethod
-    def of(cls, payload: Json) -> "Remembered":
+    def of(cls, payload: Json) -> "CoordinatorRecord":
         return cls(**{name: value for name, value in payload.get("transfer", {}).items() if name in cls._fields})
 
     def is_retry_after(self, fence: int) -> bool:

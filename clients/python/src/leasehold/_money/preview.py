@@ -6,11 +6,13 @@ from dataclasses import dataclass
 from decimal import Context, Decimal
 from typing import NamedTuple
 
+from .._job.sealing.seal_faults import AMOUNT_CHARACTERS
 from .states import PAID, PERHAPS_PAID, State
-from .tables import AMOUNT_CHARACTERS
 
 _EXACT = Context(prec=2 * AMOUNT_CHARACTERS)
 ZERO = Decimal()
+NO_CURRENCY = "amount"
+"""The name of the only total if the seal names no currency."""
 
 
 class Payment(NamedTuple):
@@ -45,8 +47,8 @@ class ReleasePreview:
         return totals_of(self.to_send)
 
 
-class Standing(NamedTuple):
-    """How one transfer stands. An amount that is missing is 0."""
+class TransferBalance(NamedTuple):
+    """Compares one transfer's sealed amount with what was released and paid. An amount that is missing is 0."""
 
     sealed: Payment
     released: Decimal
@@ -61,35 +63,43 @@ class Standing(NamedTuple):
 
     @property
     def is_stopped(self) -> bool:
-        """A negative amount is recorded as refused, but the bank has never seen it."""
+        """Whether it needs an operator's retry. A negative amount is recorded as refused, but needs none."""
         return self.state is State.RETURNED or (self.state is State.REFUSED and self.recorded >= 0)
 
 
-def preview_of(standings: Iterable[Standing]) -> ReleasePreview:
-    standings = sorted(standings, key=lambda standing: standing.sealed.reference)
-    # A Sender pays such a payee nothing in another currency either.
+def preview_of(balances: Iterable[TransferBalance]) -> ReleasePreview:
+    balances = sorted(balances, key=lambda balance: balance.sealed.reference)
+    # If a payee has been paid another amount than is sealed now, a Sender pays that payee in no other currency either.
     differing_payees = {
-        standing.sealed.payee
-        for standing in standings
-        if standing.may_be_paid and standing.recorded != standing.sealed.amount
+        balance.sealed.payee
+        for balance in balances
+        if balance.may_be_paid and balance.recorded != balance.sealed.amount
     }
     to_send, added, stopped, paid, perhaps_paid, overpaid, underpaid = (list[Payment]() for _ in range(7))
-    for standing in standings:
-        payment = standing.sealed
-        if standing.may_be_paid:
-            received, due = max(standing.recorded, ZERO), max(payment.amount, ZERO)
-            _add(paid if standing.state in PAID else perhaps_paid, payment, received)
-            _add(overpaid, payment, _EXACT.subtract(received, due))
-            _add(underpaid, payment, _EXACT.subtract(due, received))
+    for balance in balances:
+        payment = balance.sealed
+        if balance.may_be_paid:
+            received, due = max(balance.recorded, ZERO), max(payment.amount, ZERO)
+            _add_if_positive(paid if balance.state in PAID else perhaps_paid, payment, received)
+            _add_if_positive(overpaid, payment, _EXACT.subtract(received, due))
+            _add_if_positive(underpaid, payment, _EXACT.subtract(due, received))
         elif payment.payee in differing_payees:
-            _add(underpaid, payment, payment.amount)
-        elif standing.is_stopped:
-            _add(stopped, payment, payment.amount)
+            _add_if_positive(underpaid, payment, payment.amount)
+        elif balance.is_stopped:
+            _add_if_positive(stopped, payment, payment.amount)
         else:
-            _add(to_send, payment, payment.amount)
-            if standing.released <= 0:
-                _add(added, payment, payment.amount)
-    return ReleasePreview(*map(tuple, (to_send, added, stopped, paid, perhaps_paid, overpaid, underpaid)))
+            _add_if_positive(to_send, payment, payment.amount)
+            if balance.released <= 0:
+                _add_if_positive(added, payment, payment.amount)
+    return ReleasePreview(
+        to_send=tuple(to_send),
+        added=tuple(added),
+        stopped=tuple(stopped),
+        paid=tuple(paid),
+        perhaps_paid=tuple(perhaps_paid),
+        overpaid=tuple(overpaid),
+        underpaid=tuple(underpaid),
+    )
 
 
 def totals_of(payments: Iterable[Payment]) -> dict[str, Decimal]:
@@ -99,11 +109,11 @@ def totals_of(payments: Iterable[Payment]) -> dict[str, Decimal]:
 def add_up(amounts: Iterable[tuple[str | None, Decimal]]) -> dict[str, Decimal]:
     totals = defaultdict[str, Decimal](Decimal)
     for currency, amount in amounts:
-        name = currency or "amount"
+        name = currency or NO_CURRENCY
         totals[name] = _EXACT.add(totals[name], amount)
     return dict(sorted(totals.items()))
 
 
-def _add(payments: list[Payment], payment: Payment, amount: Decimal) -> None:
+def _add_if_positive(payments: list[Payment], payment: Payment, amount: Decimal) -> None:
     if amount > 0:
         payments.append(payment._replace(amount=amount))

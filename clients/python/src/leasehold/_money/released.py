@@ -4,25 +4,16 @@ from collections.abc import Mapping
 from decimal import Decimal
 from typing import Any
 
-from .. import _backend
 from .. import _say as say
 from .._db import sql
-from .._job.store.job_store import Record, Row, is_missing
+from .._job.store import job_table, release_note
+from .._job.store.plan import Plan
+from .._job.store.schema import is_missing
 from .._link.kafka import log
-from .._wire import Json, parse_object
 from . import names
-from .preview import ZERO, Payment, Standing
+from .preview import ZERO, Payment, TransferBalance
 from .states import PERHAPS_PAID, State
 from .tables import name_of
-
-
-def note_record_of(run: str) -> Record:
-    """The row of leasehold_job that has what the period's releases have noted. It outlasts a redo."""
-    return Record(run.replace("/", "/~released/", 1))
-
-
-def read_note(driver: Any, run: str) -> Json:
-    return parse_object((note_record_of(run).read_period(driver) or Row()).position)
 
 
 class ReleasedPeriod:
@@ -32,24 +23,24 @@ class ReleasedPeriod:
         self._driver, self._run = driver, run
 
     def read_seal(self) -> str | None:
-        """The seal of the latest release. None if there was none, or if this login may not know."""
+        """Returns the seal of the latest release, or None if there was none or this login may not know."""
         if self._can_read("due") and self._can_read("transfer"):
             return self._select("min(seal)", "due")[0][0] or None
-        if read_note(self._driver, self._run):
+        if release_note.read(self._driver, self._run).exists:
             log.warning(say.TRANSFERS_UNREADABLE(self._run))
         return None
 
     def read_amounts(self) -> dict[str, Decimal]:
-        """The amounts of the latest release."""
+        """Returns the amounts of the latest release."""
         return {key: Decimal(amount) for key, amount in self._select("payee, amount", "due")}
 
-    def read_standings(self, plan: Json, sealed: Mapping[str, Decimal]) -> list[Standing]:
-        """One for each transfer that the plan's sealed amounts have, or that has a record."""
+    def read_balances(self, plan: Plan, sealed: Mapping[str, Decimal]) -> list[TransferBalance]:
+        """Returns a balance for each transfer that is in the plan's sealed amounts, or has a record."""
         released = self.read_amounts()
         rows = self._select("payee, state, amount", "transfer")
         records = {key: (State(state), Decimal(amount)) for key, state, amount in rows}
-        earlier_currencies = read_note(self._driver, self._run).get("currencies", ())
-        standings = []
+        earlier_currencies = release_note.read(self._driver, self._run).currencies or []
+        balances = []
         for key in sealed.keys() | records.keys():
             if key in sealed:
                 currency = names.currency_of(key, plan)
@@ -59,11 +50,11 @@ class ReleasedPeriod:
             state, recorded = records.get(key, (State.UNSENT, ZERO))
             if state in PERHAPS_PAID and not recorded:  # A restore has lost the amount.
                 recorded = released.get(key) or payment.amount
-            standings.append(Standing(payment, released.get(key, ZERO), state, recorded))
-        return standings
+            balances.append(TransferBalance(payment, released.get(key, ZERO), state, recorded))
+        return balances
 
     def _can_read(self, table: str) -> bool:
-        """PostgreSQL is asked, because a failed statement would end its transaction."""
+        """On PostgreSQL this asks for the privilege, because a failed statement would end the transaction."""
         if sql.dialect(self._driver) == sql.POSTGRESQL:
             query = "SELECT 1 WHERE has_table_privilege(to_regclass(%s), 'SELECT')"
             return bool(sql.texts(self._driver, query, name_of(table)))
@@ -77,4 +68,4 @@ class ReleasedPeriod:
 
     def _select(self, columns: str, table: str) -> list[list[Any]]:
         query = f"SELECT {columns} FROM {name_of(table)} WHERE run = %s"
-        return sql.texts(self._driver, query, _backend.current.job_prefix + self._run)
+        return sql.texts(self._driver, query, job_table.key_of(self._run))

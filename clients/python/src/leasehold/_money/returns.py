@@ -8,47 +8,64 @@ from .. import _say as say
 from .._errors import LeaseError
 from .._wire import Json, reason_of
 from . import names, tables
-from .transfer_decision import NOTICE_ID_CHARACTERS, is_named, is_upheld
-from .tables import Transfers
+from .tables import TransferTables
+from .transfer_row import (
+    DETAIL_CHARACTERS,
+    NOTICE_ID_CHARACTERS,
+    RECEIPT_CHARACTERS,
+    ReturnNotice,
+    TransferRow,
+    is_upheld,
+)
 
 
 def record(driver: Any, enqueue: Callable[[str, Json], None], reference: str | None, receipt: str, reason: str) -> None:
+    """Stores the notice and enqueues its transfer, in the caller's transaction. A repeated notice does neither."""
     if not receipt or not str(receipt).strip():
         raise ValueError(say.RETURN_WITHOUT_RECEIPT())
-    whole_id = reason_of(str(receipt))[: tables.RECEIPT_CHARACTERS]
-    if reference is None or reference.count("/") < 3:
-        reference = _find_reference(driver, reference, whole_id)
-    receipt, (run, ending) = whole_id[:NOTICE_ID_CHARACTERS], names.split(reference)
-    table = Transfers(driver, run)
-    seal = table.read_seal() or ""
-    for key, payment in names.readings_of(ending):
-        due, row, _, is_outdated = table.read(seal, key)
-        if is_outdated:
-            raise LeaseError(say.RECORD_OUTDATED("a return"))
-        if row is None or not seal:
+    receipt = reason_of(str(receipt))[:RECEIPT_CHARACTERS]
+    notice_id = receipt[:NOTICE_ID_CHARACTERS]
+    if reference is None or not names.is_transfer(reference):
+        reference = _find_reference(driver, reference, receipt)
+    run, ending = names.split(reference)
+    transfers = TransferTables(driver, run)
+    seal = transfers.read_seal() or ""
+    for key, named_payment in names.readings_of(ending):
+        stored = transfers.read(seal, key)
+        if stored.has_old_schema:
+            raise LeaseError(say.RECORD_OUTDATED.reason("a return"))
+        if stored.row is None or not seal:
             continue
-        notices = table.read_notices(key)
-        known = [one for one in notices if one.receipt == receipt]
-        while not known and is_upheld(payment, notices):
-            payment += 1
-        if not known and is_named(row, receipt):
-            payment = row.payment  # even if the caller has made the reference from the period and the payee
-        if not any(one.payment >= payment for one in known):
-            payload = names.payload_of(due if due and Decimal(due) else row.amount, seal, row.currency)
-            enqueue(f"{run}/{key}", payload)  # first, because a Sender locks in this order
-            table.add_notice(key, payment, receipt, reason_of(reason)[: tables.DETAIL_CHARACTERS] if reason else "")
+        payment = _choose_payment(stored.row, transfers.read_notices(key), notice_id, named_payment)
+        if payment is not None:
+            amount = stored.due if stored.due and Decimal(stored.due) != 0 else stored.row.amount
+            # The outbox comes before the record, because a Sender locks them in this order.
+            enqueue(f"{run}/{key}", names.payload_of(amount, seal, stored.row.currency))
+            transfers.add_notice(key, payment, notice_id, reason_of(reason)[:DETAIL_CHARACTERS] if reason else "")
         return
     raise ValueError(say.RETURN_OF_UNKNOWN(repr(reference[:300])))
 
 
+def _choose_payment(row: TransferRow, notices: list[ReturnNotice], notice_id: str, named_payment: int) -> int | None:
+    """Returns the number of the payment that a new notice is about, or None if the notice is a repetition."""
+    if noticed_payments := [notice.payment for notice in notices if notice.receipt == notice_id]:
+        return named_payment if named_payment > max(noticed_payments) else None
+    if row.is_paid_with(notice_id):
+        return row.payment  # The caller may have made the reference from the period and the payee alone.
+    payment = named_payment
+    while is_upheld(payment, notices):
+        payment += 1
+    return payment
+
+
 def _find_reference(driver: Any, given: str | None, receipt: str) -> str:
-    table = Transfers(driver, "")
-    *_, is_outdated = table.read("", "")
-    if is_outdated:
-        raise LeaseError(say.RECORD_OUTDATED("a return"))
-    payments = table.find_payments(receipt)
+    """Returns the reference of the only payment that has the bank's id."""
+    if tables.has_old_schema(driver):
+        raise LeaseError(say.RECORD_OUTDATED.reason("a return"))
+    payments = tables.find_payments(driver, receipt)
     if not payments:
         raise ValueError(say.RETURN_OF_UNKNOWN_ID(repr(given and given[:300]), repr(receipt)))
     if len(payments) > 1:
         raise ValueError(say.RETURN_OF_SEVERAL(repr(receipt)))
-    return names.reference_of(*payments.popitem())
+    name, payment = payments.popitem()
+    return names.reference_of(name, payment)

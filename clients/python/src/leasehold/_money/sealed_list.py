@@ -11,19 +11,18 @@ from dataclasses import dataclass, field
 from decimal import Decimal
 
 from .. import _say as say
-from .._db import sql
 from .._db.database import Source
 from .._errors import Unsendable
-from .._job.calendar import period_in
-from .._job.result import read_plan
-from .._job.seal import Sealed
-from .._job.sealing.seal_faults import describe_fault, find_fault
+from .._job.result import read_finished_plan
+from .._job.sealing.seal_faults import fault_of_payment, find_fault
+from .._job.sealing.sealed_rows import SealedRows
 from .._job.transactions import Transactions
 from . import names
 from .minor_units import has_fraction
 from .preview import Payment as Payment  # Pickles of release 0.7.0 look for it here.
 from .preview import ReleasePreview, preview_of, totals_of
 from .released import ReleasedPeriod
+from .sealed_copy import refuse_fault
 
 # What a spreadsheet leaves as it is: a short number, or a text that begins with a letter and is no date or truth value.
 _PLAIN = re.compile(
@@ -51,20 +50,22 @@ class SealedList:
 
     @property
     def payees(self) -> int:
-        return len({one.payee for one in self.payments})
+        return len({payment.payee for payment in self.payments})
 
     @property
     def totals(self) -> Mapping[str, Decimal]:
-        """By currency. If the seal names none, the only key is "amount"."""
+        """The sums of the payments by currency. If the seal names none, the only key is "amount"."""
         return totals_of(self.payments)
 
     def largest(self, count: int = 10) -> list[Payment]:
-        """That many of each currency."""
+        """Returns the `count` largest payments of each currency."""
         by_currency = defaultdict(list)
-        for one in self.payments:
-            by_currency[one.currency or ""].append(one)
-        groups = (group for _, group in sorted(by_currency.items()))
-        return [one for group in groups for one in heapq.nlargest(count, group, key=lambda one: one.amount)]
+        for payment in self.payments:
+            by_currency[payment.currency or ""].append(payment)
+        largest = []
+        for currency in sorted(by_currency):
+            largest += heapq.nlargest(count, by_currency[currency], key=lambda payment: payment.amount)
+        return largest
 
     def fractions(self, currency: str | None = None) -> list[Payment]:
         """The payments that no bank can make exactly, such as 9670.967 KRW. `send` gets them as they are.
@@ -81,44 +82,55 @@ class SealedList:
 
     def to_csv(self) -> bytes:
         """UTF-8 with a byte order mark, for Excel. A payee that a spreadsheet would change gets an apostrophe first."""
-        writer = csv.writer(text := io.StringIO())
+        text = io.StringIO()
+        writer = csv.writer(text)
         writer.writerow(Payment._fields)
-        for one in self.payments:
-            payee, currency = (_as_text(cell or "") for cell in (one.payee, one.currency))
-            writer.writerow([one.reference, payee, f"{one.amount:f}", currency])
+        for reference, payee, amount, currency in self.payments:
+            writer.writerow([reference, _as_text(payee), f"{amount:f}", _as_text(currency)])
         return text.getvalue().encode("utf-8-sig")
 
 
 def read_list(database: Source, job: str, period: str) -> SealedList | None:
-    """`job` has its kind. The rows are compared before and after they are read, because they are in no snapshot."""
+    """Returns None unless the period has finished. `job` includes its kind."""
     run = f"{job}/{period}"
-    if (plan := read_plan(database, run)) is None:
+    plan = read_finished_plan(database, run)
+    if plan is None:
         return None
-    if "seal" not in plan:
-        raise Unsendable(say.UNSEALED(run))
+    if plan.seal is None:
+        raise Unsendable(say.UNSEALED.reason(run))
     with contextlib.closing(Transactions(database)) as transactions, transactions.reading() as driver:
-        sealed = Sealed(driver, run, plan, period_in(plan, period))
-        if fault := find_fault(sealed):
-            raise Unsendable(say.UNSENDABLE(run, fault))
-        before = sealed.digest()
-        rows = sorted([*map(sql.text_of, row)] for row in sql.rows(driver, *sealed.amounts()))
-        if not before == plan["seal"] == sealed.digest():
-            raise Unsendable(say.SEAL_BROKEN(run, plan["sealing"]["table"]))
-        for key, amount in rows:
-            if fault := describe_fault(key, 1, amount):
-                raise Unsendable(say.UNSENDABLE(run, fault))
-        amounts = {key: Decimal(amount) for key, amount in rows}
+        amounts = _read_amounts(SealedRows(driver, run, plan), run, plan.seal)
         released = ReleasedPeriod(driver, run)
-        preview = preview_of(released.read_standings(plan, amounts)) if released.read_seal() else None
+        preview = preview_of(released.read_balances(plan, amounts)) if released.read_seal() else None
     payments = []
     for key, amount in amounts.items():
         currency = names.currency_of(key, plan)
         payments.append(Payment(f"{run}/{key}", names.payee_of(key, currency), amount, currency))
-    negatives = tuple(one for one in payments if one.amount < 0)
-    positives = tuple(one for one in payments if one.amount > 0)
-    warnings = (say.UNCOMPARED_COMMITS(job),) if say.UNCOMPARED_COMMITS.code in plan.get("lacks", ()) else ()
-    return SealedList(period, plan["seal"], positives, negatives, preview, tuple(plan.get("doubts", ())), warnings)
+    has_uncompared_commits = say.UNCOMPARED_COMMITS.code in plan.doctor_codes
+    return SealedList(
+        period=period,
+        seal=plan.seal,
+        payments=tuple(payment for payment in payments if payment.amount > 0),
+        negatives=tuple(payment for payment in payments if payment.amount < 0),
+        preview=preview,
+        doubts=tuple(plan.doubts),
+        warnings=(say.UNCOMPARED_COMMITS(job),) if has_uncompared_commits else (),
+    )
 
 
-def _as_text(cell: str) -> str:
-    return cell if not cell or _PLAIN.fullmatch(cell) else f"'{cell}"
+def _read_amounts(sealed: SealedRows, run: str, seal: str) -> dict[str, Decimal]:
+    """The rows are compared with the seal before and after they are read, because they are in no snapshot."""
+    refuse_fault(run, find_fault(sealed))
+    digest_before = sealed.digest()
+    rows = sorted(sealed.execute(sealed.listing))
+    if digest_before != seal or sealed.digest() != seal:
+        raise Unsendable(say.SEAL_BROKEN.reason(run, sealed.columns.table))
+    for key, amount in rows:
+        refuse_fault(run, fault_of_payment(key, amount))
+    return {key: Decimal(amount) for key, amount in rows}
+
+
+def _as_text(cell: str | None) -> str:
+    if not cell:
+        return ""
+    return cell if _PLAIN.fullmatch(cell) else f"'{cell}"

@@ -1,19 +1,16 @@
 """The tables of transfers. docs/reference/transfer-record.md describes them."""
 
-import json
 import time
-from collections.abc import Iterator, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
-from .. import _backend
 from .._db import sql
-from .._job.store.job_store import Row as JobRow
-from .._wire import Json, parse_object
-from .transfer_decision import NOTICE_ID_CHARACTERS, Notice, Row
-from .states import PAID, PERHAPS_PAID, State
+from .._job.store import job_table, release_note
+from .._job.store.job_row import JobRow
+from .._job.store.plan import Plan
+from .._job.store.release_note import ReleaseNote
+from .states import State
+from .transfer_row import NOTICE_ID_CHARACTERS, ReturnNotice, TransferRow
 
-PAGE = 1000
-PAYEE_BYTES, AMOUNT_CHARACTERS, RECEIPT_CHARACTERS, DETAIL_CHARACTERS = 200, 50, 500, 1000
 COLUMNS = {
     "due": "run varchar(300), seal varchar(64), payee varchar(200), amount varchar(50) NOT NULL, "
     "PRIMARY KEY (run, seal, payee)",
@@ -25,159 +22,129 @@ COLUMNS = {
     "return": "run varchar(300), payee varchar(200), payment int, receipt varchar(200), reason varchar(1000) NOT NULL, "
     "noticed_by varchar(1000), sequel varchar(10), PRIMARY KEY (run, payee, payment, receipt)",
 }
-_OLD_FIELDS = Row._fields[: Row._fields.index("currency")]
+_OLD_COLUMNS = TransferRow._fields[: TransferRow._fields.index("currency")]
 _CLOCKS = {sql.POSTGRESQL: "SELECT extract(epoch FROM clock_timestamp())", sql.MYSQL: "SELECT UNIX_TIMESTAMP()"}
 
 
 def name_of(table: str) -> str:
-    return _backend.current.job_table.removesuffix("job") + table
+    """Returns the whole name of a table in COLUMNS. The test kit has its own tables."""
+    return job_table.name().removesuffix("job") + table
 
 
-class Transfers:
-    """Those of one period of the sealed job, in the driver's open transaction. A `payee` is a key of names.py."""
+class StoredTransfer(NamedTuple):
+    due: str | None
+    """The amount that is due under the seal that was asked for."""
+    row: TransferRow | None
+    has_notices: bool
+    has_old_schema: bool
+    """Whether leasehold_transfer has only the columns of release 0.6.0."""
+
+
+class TransferTables:
+    """The transfers of one sealed period, in the driver's open transaction. The column `payee` has their keys."""
 
     def __init__(self, driver: Any, run: str) -> None:
-        self._driver, self._run = driver, _backend.current.job_prefix + run
-        self._released = _backend.current.job_prefix + run.replace("/", "/~released/", 1)
-        self._due, self._records, self._returns = name_of("due"), name_of("transfer"), name_of("return")
+        self._driver = driver
+        self._run = job_table.key_of(run)
+        self._run_of_note = job_table.key_of(release_note.run_of(run))
+        self._due = name_of("due")
+        self._records = name_of("transfer")
+        self._returns = name_of("return")
 
-    # ---- for a release ----
-
-    def read_seals(self) -> list[str]:
-        """Those for which the period has a copy."""
-        return [seal for (seal,) in self._ask(f"SELECT DISTINCT seal FROM {self._due} WHERE run = %s")]
-
-    def copy(self, seal: str, query: str, parameters: Sequence[object]) -> tuple[str, list[object]]:
-        """Returns a query that reads the copy."""
-        mark = sql.mark_of(self._driver)
-        insert = (
-            f"INSERT INTO {self._due} (run, seal, payee, amount) SELECT {mark}, {mark}, sealed.* FROM ({query}) sealed"
-        )
-        sql.rows(self._driver, insert, [self._run, seal, *parameters])
-        return f"SELECT payee, amount FROM {self._due} WHERE run = {mark} AND seal = {mark}", [self._run, seal]
-
-    def page(self, seal: str, after: str) -> list[list[str]]:
-        """Payees and amounts."""
-        query = f"SELECT payee, amount FROM {self._due} WHERE run = %s AND seal = %s AND payee > %s"
-        return self._ask(f"{query} ORDER BY payee LIMIT {PAGE}", seal, after)
-
-    def pages(self, seal: str) -> Iterator[list[list[str]]]:
-        after = ""
-        while page := self.page(seal, after):
-            yield page
-            after = page[-1][0]
-
-    def sent(self, first: str, last: str) -> dict[str, str]:
-        """The amounts of the payees in that range who are paid, and need nothing more."""
-        query = f"SELECT payee, amount FROM {self._records} WHERE run = %s AND payee BETWEEN %s AND %s"
-        return {row[0]: row[1] for row in self._ask(f"{query} AND state = 'sent' AND detail IS NULL", first, last)}
-
-    def may_have_paid(self) -> bool:
-        states = ", ".join(f"'{state.value}'" for state in PAID + PERHAPS_PAID)
-        return bool(self._ask(f"SELECT 1 FROM {self._records} WHERE run = %s AND state IN ({states}) LIMIT 1"))
-
-    def replace_earlier(self, seal: str, earlier_seals: list[str]) -> None:
-        """A payee whom only an earlier release knew is due 0, so that a Sender finds out whether it was paid."""
-        for earlier in earlier_seals:
-            for page in self.pages(earlier):
-                self._add_missing(seal, [payee for payee, _ in page])
-            self._ask(f"DELETE FROM {self._due} WHERE run = %s AND seal = %s", earlier)
-        after, query = "", f"SELECT payee FROM {self._records} WHERE run = %s AND payee > %s"
-        while page := self._ask(f"{query} ORDER BY payee LIMIT {PAGE}", after):
-            self._add_missing(seal, [payee for (payee,) in page])
-            after = page[-1][0]
-
-    def _add_missing(self, seal: str, payees: list[str]) -> None:
+    def read_plan_and_note(self) -> tuple[Plan, ReleaseNote]:
+        """Each transfer needs both, so one query reads them. The plan is empty unless the period is finished."""
         query = (
-            f"SELECT payee FROM {self._due} WHERE run = %s AND seal = %s AND payee IN (%s{', %s' * (len(payees) - 1)})"
+            f"SELECT run, last_position, fences FROM {job_table.name()} "
+            "WHERE run IN (%s, %s) AND part = '' AND state = 'finished'"
         )
-        for payee in set(payees) - {payee for (payee,) in self._ask(query, seal, *payees)}:
-            self._ask(f"INSERT INTO {self._due} (run, seal, payee, amount) VALUES (%s, %s, %s, '0')", seal, payee)
-
-    def note_released(self, note: Json, is_new: bool) -> None:
-        insert = (
-            "INSERT INTO {} (last_position, run, part, fence, commits, state) VALUES (%s, %s, '', 0, 0, 'finished')"
-        )
-        statement = insert if is_new else "UPDATE {} SET last_position = %s WHERE run = %s AND part = ''"
-        text = json.dumps(note, ensure_ascii=False)
-        sql.change(self._driver, statement.format(_backend.current.job_table), text, self._released)
-
-    # ---- for a Sender ----
-
-    def read_plans(self) -> tuple[Json, Json]:
-        """The period's plan if it is finished, and what its releases have noted."""
-        query = f"SELECT run, last_position, fences FROM {_backend.current.job_table} WHERE run IN (%s, %s)"
-        found = self._ask(f"{query} AND part = '' AND state = 'finished'", self._released)
+        found = self._execute(query, self._run_of_note)
         rows = {run: JobRow(position=text, fences=fences) for run, text, fences in found}
-        return rows.get(self._run, JobRow()).plan, parse_object(rows.get(self._released, JobRow()).position)
+        period_row = rows.get(self._run, JobRow())
+        note_row = rows.get(self._run_of_note, JobRow())
+        return period_row.plan, ReleaseNote.parse(note_row.position)
 
-    def read(self, seal: str, payee: str) -> tuple[str | None, Row | None, bool, bool]:
-        """The amount that is due under that seal, the record, whether it has notices, and whether the table is old."""
+    def read_seal(self) -> str | None:
+        """Returns the seal of the amounts that the latest release has copied."""
+        return self._execute(f"SELECT min(seal) FROM {self._due} WHERE run = %s")[0][0] or None
+
+    def read(self, seal: str, key: str) -> StoredTransfer:
         query = (
             f"SELECT t.*, (SELECT amount FROM {self._due} WHERE run = %s AND seal = %s AND payee = %s) AS due "
             f"FROM (SELECT 1 AS one) one LEFT JOIN {self._records} t ON t.run = %s AND t.payee = %s"
         )
-        found = sql.named(self._driver, query, self._run, seal, payee, self._run, payee)
-        known = {name: found[name] for name in Row._fields if name in found}
-        row = Row(**known)._replace(state=State(found["state"])) if found["state"] else None
-        return found["due"], row, bool(found.get("noticed")), "noticed" not in found
+        columns = sql.named(self._driver, query, self._run, seal, key, self._run, key)
+        row = None
+        if columns["state"]:
+            values = {name: columns[name] for name in TransferRow._fields if name in columns}
+            row = TransferRow(**values)._replace(state=State(columns["state"]))
+        has_notices = bool(columns.get("noticed"))
+        return StoredTransfer(columns["due"], row, has_notices, has_old_schema="noticed" not in columns)
 
-    def read_clock(self) -> int:
-        """One clock for all hosts. SQLite has only one host."""
-        query = _CLOCKS.get(sql.dialect(self._driver) or "")
-        return int(sql.rows(self._driver, query)[0][0] if query else time.time())
-
-    def write(self, payee: str, last: Row | None, row: Row, is_outdated: bool) -> bool:
-        """False unless the record is still `last`. A second insert raises."""
-        columns = _OLD_FIELDS if is_outdated else Row._fields
-        values = dict(zip(columns, (row.state.value, *row[1:]), strict=False))
+    def write(self, key: str, last: TransferRow | None, row: TransferRow, *, has_old_schema: bool) -> bool:
+        """Returns False unless the record is still `last`. If that is None but a record exists, the insert raises."""
+        columns = _OLD_COLUMNS if has_old_schema else TransferRow._fields
+        values = {name: getattr(row, name) for name in columns} | {"state": row.state.value}
         if last is None:
-            marks = ", %s" * len(values)
-            insert = f"INSERT INTO {self._records} (run, payee, {', '.join(values)}) VALUES (%s, %s{marks})"
-            self._ask(insert, payee, *values.values())
+            marks = ", ".join("%s" for _ in values)
+            insert = f"INSERT INTO {self._records} (run, payee, {', '.join(values)}) VALUES (%s, %s, {marks})"
+            self._execute(insert, key, *values.values())
             return True
         changed = {name: value for name, value in values.items() if getattr(row, name) != getattr(last, name)}
-        update = f"UPDATE {self._records} SET {', '.join(f'{name} = %s' for name in changed)} WHERE run = %s"
-        where = (self._run, payee, last.fence, last.state.value)
-        statement = f"{update} AND payee = %s AND fence = %s AND state = %s"
-        return not changed or sql.change(self._driver, statement, *changed.values(), *where) == 1
+        if not changed:
+            return True
+        assignments = ", ".join(f"{name} = %s" for name in changed)
+        update = f"UPDATE {self._records} SET {assignments} WHERE run = %s AND payee = %s AND fence = %s AND state = %s"
+        return sql.change(self._driver, update, *changed.values(), self._run, key, last.fence, last.state.value) == 1
 
-    # ---- returns ----
-
-    def read_notices(self, payee: str) -> list[Notice]:
+    def read_notices(self, key: str) -> list[ReturnNotice]:
         query = (
-            f"SELECT payment, receipt, reason, noticed_by, sequel FROM {self._returns} WHERE run = %s AND payee = %s"
+            f"SELECT payment, receipt, reason, noticed_by, sequel FROM {self._returns} "
+            "WHERE run = %s AND payee = %s ORDER BY payment, receipt"
         )
         return [
-            Notice(payment, receipt, reason, by is not None, State(sequel) if sequel else State.RETURNED)
-            for payment, receipt, reason, by, sequel in self._ask(f"{query} ORDER BY payment, receipt", payee)
+            ReturnNotice(
+                payment=payment,
+                receipt=receipt,
+                reason=reason,
+                is_certain=noticed_by is not None,
+                next_state=State(sequel) if sequel else State.RETURNED,
+            )
+            for payment, receipt, reason, noticed_by, sequel in self._execute(query, key)
         ]
 
-    def find_payments(self, receipt: str) -> dict[str, int]:
-        """The name and the payment of each transfer, in any period, that has had this id. It reads both tables whole.
-
-        A disputed record has the id of its previous payment.
-        """
-        query = (
-            f"SELECT run, payee, CASE state WHEN 'disputed' THEN payment - 1 ELSE payment END FROM {self._records} "
-            f"WHERE receipt = %s AND state IN ('sent', 'confirmed', 'disputed') "
-            f"UNION SELECT run, payee, payment FROM {self._returns} WHERE receipt = %s ORDER BY 3"
-        )
-        found = sql.texts(self._driver, query, receipt, receipt[:NOTICE_ID_CHARACTERS])
-        prefix = _backend.current.job_prefix
-        return {f"{run.removeprefix(prefix)}/{key}": payment for run, key, payment in found if run.startswith(prefix)}
-
-    def read_seal(self) -> str | None:
-        """That of the copy."""
-        return self._ask(f"SELECT min(seal) FROM {self._due} WHERE run = %s")[0][0] or None
-
-    def add_notice(self, payee: str, payment: int, receipt: str, reason: str) -> None:
+    def add_notice(self, key: str, payment: int, receipt: str, reason: str) -> None:
         is_mysql = sql.dialect(self._driver) == sql.MYSQL
-        unless = "ON DUPLICATE KEY UPDATE reason = reason" if is_mysql else "ON CONFLICT DO NOTHING"
+        unless_present = "ON DUPLICATE KEY UPDATE reason = reason" if is_mysql else "ON CONFLICT DO NOTHING"
         insert = f"INSERT INTO {self._returns} (run, payee, payment, receipt, reason) VALUES (%s, %s, %s, %s, %s)"
-        self._ask(f"UPDATE {self._records} SET noticed = 1 WHERE run = %s AND payee = %s", payee)
-        self._ask(f"{insert} {unless}", payee, payment, receipt, reason)
+        self._execute(f"UPDATE {self._records} SET noticed = 1 WHERE run = %s AND payee = %s", key)
+        self._execute(f"{insert} {unless_present}", key, payment, receipt, reason)
 
-    def _ask(self, statement: str, *values: object) -> list[list[Any]]:
-        """Its first parameter is the run."""
+    def _execute(self, statement: str, *values: object) -> list[list[Any]]:
+        """The statement's first parameter is the run, and the values follow."""
         return sql.texts(self._driver, statement, self._run, *values)
+
+
+def has_old_schema(driver: Any) -> bool:
+    """Whether leasehold_transfer has only the columns of release 0.6.0. Reading any transfer shows that."""
+    return TransferTables(driver, run="").read(seal="", key="").has_old_schema
+
+
+def read_clock(driver: Any) -> int:
+    """Returns the seconds on the database's clock, which all hosts share. SQLite has only one host."""
+    query = _CLOCKS.get(sql.dialect(driver) or "")
+    return int(sql.rows(driver, query)[0][0] if query else time.time())
+
+
+def find_payments(driver: Any, receipt: str) -> dict[str, int]:
+    """Returns the name and the payment of each transfer that has had this id. It reads both tables whole.
+
+    A disputed record has the id of its previous payment.
+    """
+    query = (
+        f"SELECT run, payee, CASE state WHEN 'disputed' THEN payment - 1 ELSE payment END FROM {name_of('transfer')} "
+        "WHERE receipt = %s AND state IN ('sent', 'confirmed', 'disputed') "
+        f"UNION SELECT run, payee, payment FROM {name_of('return')} WHERE receipt = %s ORDER BY 3"
+    )
+    rows = sql.texts(driver, query, receipt, receipt[:NOTICE_ID_CHARACTERS])
+    prefix = job_table.key_of("")
+    return {f"{run.removeprefix(prefix)}/{key}": payment for run, key, payment in rows if run.startswith(prefix)}

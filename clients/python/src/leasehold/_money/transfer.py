@@ -40,6 +40,6 @@ class Transfer:
     key: str
     """The idempotency key, a UUID. It changes only when the transfer is known not to have been made."""
     currency: str | None = None
-    """As it was sealed. None if the seal names no currency."""
+    """The currency as it was sealed. None if the seal names no currency."""
     earliest_send: datetime = field(default_factory=lambda: datetime.now(timezone.utc), compare=False, repr=False)
     """For `find`: the bank has not got this payment before that time. Search from then until now."""

@@ -11,7 +11,7 @@ from .._basis.watch import Watch, spell
 from .._db import sql
 from .._db.database import Source
 from .._db.sources import sources_of
-from .._job.output import table_usage as tables
+from .._job.output import table_usage
 from .._job.transactions import Transactions
 from ._snapshot import Key, Snapshot
 
@@ -87,7 +87,7 @@ class Protection:
 
     def _among_watched(self, names: Iterable[str], split: Callable[[str], set[str]]) -> set[str]:
         words = {word for text, _ in self._watches for word in split(text or "")}
-        return {name for name in names if tables.bare([name]) <= words}
+        return {name for name in names if table_usage.bare_name(name) in words}
 
     def _learn_guards(self, tables_now: Snapshot, keys: list[Key], guarded: Collection[str] | None) -> None:
         if guarded is not None:
@@ -98,7 +98,7 @@ class Protection:
         sure = set(self.named)
         for kind in self._types:
             installed = self._find_guarded(kind)
-            found = {name for name in tables_now if tables.bare([name]) <= installed}
+            found = {name for name in tables_now if table_usage.bare_name(name) in installed}
             sure |= found or _named_like(kind, tables_now)
             found = found or _guess(kind, tables_now, keys)
             self.named, self.is_certain = self.named | found, self.is_certain and bool(found)
@@ -114,7 +114,7 @@ class Protection:
 
     def _find_guarded(self, kind: str) -> frozenset[str]:
         with contextlib.suppress(Exception), _driver_of(self._source) as driver:  # it has no guards
-            return tables.find_guarded(driver, {kind})
+            return table_usage.find_guarded(driver, {kind})
         return frozenset()
 
 
@@ -140,5 +140,5 @@ def _guess(kind: str, tables_now: Snapshot, keys: list[Key]) -> set[str]:
 
 @contextlib.contextmanager
 def _driver_of(source: Source) -> Iterator[Any]:
-    with contextlib.closing(Transactions(source)) as transactions, transactions.begin() as (_, driver, _):
+    with contextlib.closing(Transactions(source)) as transactions, transactions.on_driver() as driver:
         yield driver

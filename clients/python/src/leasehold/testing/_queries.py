@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from types import CodeType, FrameType
 from typing import Any
 
-from .._job import chunks
+from .._job.chunks import ChunkLoop
 
 _EXECUTES = ("execute", "_execute", "do_execute")
 _SELECT = re.compile(r"(?is)\W*(select|with)\b")
@@ -57,6 +57,6 @@ class Queries:
         caller: FrameType | None = frame
         while caller and caller.f_globals.get("__name__") != "leasehold.testing._rehearsal":
             self._callers.add(caller.f_code)
-            if sources and caller.f_globals is vars(chunks) and caller.f_code.co_name == "_work":
-                self.reads[caller.f_locals["self"]._part.name.partition("/")[0]].update(sources)
+            if sources and caller.f_code is ChunkLoop._do_chunk.__code__:
+                self.reads[caller.f_locals["self"].job_name].update(sources)
             caller = caller.f_back

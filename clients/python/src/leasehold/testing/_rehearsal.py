@@ -13,8 +13,8 @@ from .._db.database import Source
 from .._errors import LeaseLost
 from .._job.chunks import Part
 from .._job.output.entries import tables_of
-from .._job.spec import Job
-from .._job.output.table_usage import bare, is_users
+from .._job.output.table_usage import bare_name, bare_names, is_user_table
+from .._job.spec import JobSpec
 from .._link.kafka import log
 from ._edits import Baseline, Edits
 from ._inputs import Protection, find_inputs
@@ -95,7 +95,7 @@ class Director(Backend):
         self._stage, self._reset, self._job, self._compare = stage, reset, job, compare
         self._named = set(ignore)
         self._ignored: dict[str, set[str]] = defaultdict(set)
-        self._jobs: dict[Run, Job] = {}
+        self._jobs: dict[Run, JobSpec] = {}
         self._basis: Any = None  # of the first period
         self._has_loop = False
         self._discarded: Snapshot | None = None
@@ -139,17 +139,17 @@ class Director(Backend):
         edits = Edits(self, baseline, protection, queries.find_caches())
         steps = {one.step: one.total for one in places if one.run == run}
         middles = [_Place(run, step, max(1, total // 2), total, False, False) for step, total in steps.items()]
-        harmless = bare(job.exempt) | tables_of(job.output)
+        harmless = bare_names(job.exempt) | tables_of(job.output)
         for one in find_inputs(before, baseline.find_columns(is_written=False), self._keys):
-            if is_users(one.table) and not bare([one.table]) <= harmless:
+            if is_user_table(one.table) and bare_name(one.table) not in harmless:
                 edits.rehearse(one, middles, job.can_discard)
         self._run_undisturbed(last := Queries())  # which also leaves the tables as a test expects them
         doubts = edits.refuse_kept_queries(queries, last)
         if not protection.is_certain and (assumed := {one.table for one in edits.followed} - protection.named):
             doubts.append(f"it assumed that {', '.join(sorted(assumed))} is guarded; pass guarded to check that")
         if protection.is_certain and not job.after:
-            read = bare(queries.reads[job.name]) - harmless
-            doubts += edits.doubt_reads(name for name in before if is_users(name) and bare([name]) <= read)
+            read = bare_names(queries.reads[job.name]) - harmless
+            doubts += edits.doubt_reads(name for name in before if is_user_table(name) and bare_name(name) in read)
         for doubt in doubts:
             log.warning("the rehearsal has passed, but %s", doubt)
         return list(map(str, edits.followed)), doubts
@@ -172,7 +172,7 @@ class Director(Backend):
 
     # ---- running ----
 
-    def note_period(self, run: Run, job: Job, basis: Any, database: Source) -> None:
+    def note_period(self, run: Run, job: JobSpec, basis: Any, database: Source) -> None:
         self._jobs[run], self._source, self._basis = job, self._source or database, self._basis or basis
 
     def note_position(self) -> None:

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from .._db import sql
 from .._db.database import Source
 from .._job.output.entries import parse
-from .._job.output.table_usage import bare
+from .._job.output.table_usage import bare_name
 from .._job.transactions import Transactions
 
 ROWS_SHOWN = 3
@@ -77,7 +77,7 @@ Snapshot = dict[str, Table]
 
 
 def read_tables(source: Source, ignored: Collection[str]) -> Snapshot:
-    with contextlib.closing(Transactions(source)) as transactions, transactions.begin() as (_, driver, _):
+    with contextlib.closing(Transactions(source)) as transactions, transactions.on_driver() as driver:
         found = [tuple(map(sql.text_of, row)) for row in sql.rows(driver, _TABLES[sql.dialect(driver)])]
         counts = Counter(name for _, name in found)
         named = sorted((name if counts[name] == 1 else quoted, quoted) for quoted, name in found)
@@ -89,7 +89,7 @@ def read_tables(source: Source, ignored: Collection[str]) -> Snapshot:
 
 
 def read_keys(source: Source) -> list[Key]:
-    with contextlib.closing(Transactions(source)) as transactions, transactions.begin() as (_, driver, _):
+    with contextlib.closing(Transactions(source)) as transactions, transactions.on_driver() as driver:
         return [Key(*map(sql.text_of, row)) for row in sql.rows(driver, _KEYS[sql.dialect(driver)])]
 
 
@@ -106,7 +106,7 @@ def find_retired(
     """The rows that a discard has marked as deleted, and their children. The job has seen that none is its output."""
     retired = dict[str, Counter[str]]()
     for text, entry in parse(output).items():
-        for name in (one for one in discarded if bare([one]) == bare(entry.table.parts[-1:])):
+        for name in (one for one in discarded if bare_name(one) == entry.table.bare):
             first, last, left = (Counter(map(repr, one[name].rows)) for one in (reset, crashed, discarded))
             is_child = text.upper().split()[1:2] == ["REFERENCES"] and any(retired.values())
             retired[name] = left - (first if is_child else first | last)

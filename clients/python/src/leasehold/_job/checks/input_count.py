@@ -1,23 +1,24 @@
-"""Why a finished period's amounts may be wrong, beside what coverage.py finds."""
+"""Compares the earlier job's output with the counts that it recorded when it finished."""
 
 from typing import Any
 
 from ... import _say as say
-from ..calendar import period_in
+from ..._message import Reason
 from ..output.entries import label_of, tables_of
-from ..spec import Job
 from ..output.output import Output
-from ..store.job_store import Record, Row
+from ..spec import JobSpec
+from ..store.job_store import JobStore
 
 
-def find_changed_input(job: Job, period: str, driver: Any, own_writes: frozenset[str]) -> str | None:
-    """Describes the earlier job's output if its count is not the recorded one, unless this job writes it too."""
+def find_change(job: JobSpec, period: str, driver: Any, own_writes: frozenset[str]) -> Reason | None:
+    """Describes a count that differs. A job that writes those tables is not checked, and a release has the seal."""
     if not job.after or job.is_release:
         return None
-    plan = (Record(job.run_of(period, job.after)).read_period(driver) or Row()).plan
-    if not (entries := plan.get("output")) or tables_of(entries) & own_writes:
+    plan = JobStore(job.earlier_run_of(period)).read_period_in(driver).plan
+    if not plan.output or tables_of(plan.output) & own_writes:
         return None
-    for entry, count in Output(entries, period_in(plan, period)).count(driver).items():
-        if count != (recorded := plan.get("rows", {}).get(entry, count)):
-            return say.INPUT_CHANGED(job.after, recorded, label_of(entry), count)
+    for entry, count in Output(plan.output, plan.period(period)).count(driver).items():
+        recorded = plan.row_counts.get(entry, count)
+        if count != recorded:
+            return say.INPUT_CHANGED.reason(job.after, recorded, label_of(entry), count)
     return None

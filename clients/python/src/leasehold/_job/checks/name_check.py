@@ -3,23 +3,27 @@
 from collections.abc import Callable
 
 from ... import _say as say
-from ..._errors import LeaseError, Refused
+from ..._errors import Refused, did_not_begin
 from ..._wire import Json, fields, reason_of
-from ..store import database_identity as place
-from ..spec import Job
-from ..store.job_store import PeriodState, Record
+from ..spec import JobSpec
+from ..store import database_identity, job_table
+from ..store.job_row import PeriodState
+from ..store.job_store import JobStore
 from ..transactions import Transactions
 
 
 class NameCheck:
-    """That of one call. `report` takes a lease's name."""
+    """Checks the name once for each call of a job."""
 
-    def __init__(self, job: Job, transactions: Transactions, report: Callable[[str, Json], Json]) -> None:
-        self._job, self._transactions, self._report = job, transactions, report
+    def __init__(self, job: JobSpec, transactions: Transactions, report: Callable[[str, Json], Json]) -> None:
+        """`report` takes a lease's name."""
+        self._job = job
+        self._transactions = transactions
+        self._report = report
         self._has_passed = False
 
     def require(self, period: str) -> None:
-        """Comes before each report and start, which would replace the other job's calendar or take its period."""
+        """Call this before each report and start, which would replace the other job's calendar or take its period."""
         if self._has_passed:
             return
         if self._job.after:
@@ -28,19 +32,25 @@ class NameCheck:
         self._has_passed = True
 
     def _check(self, name: str, period: str) -> None:
-        label, lease, run = f"{self._job.kind}/{name}", f"{name}/{period}", self._job.run_of(period)
-        if Record(label).has_attempts(self._transactions) or not (here := place.find(self._transactions)):
+        label = f"{self._job.kind}/{name}"
+        if job_table.has_attempts(self._transactions, label):
             return
+        this_database = database_identity.find(self._transactions)
+        if not this_database:
+            return
+        lease = f"{name}/{period}"
         try:
-            answer = self._report(lease, fields(code="new", place=here, after=self._job.after))
+            answer = self._report(lease, fields(code="new", place=this_database, after=self._job.after))
         except Refused:  # A coordinator before 0.8.0 does not know the question. Any other refusal comes again.
             return
-        if not (there := answer.get("place")):
+        other_database = answer.get("place")
+        if not other_database:
             return
+        run = self._job.run_of(period)
         if answer.get("state") == "finished" and not self._job.after:  # This may be a restore to another server.
-            reason = say.FINISHED_IN_COPY(there, here)
-            Record(run).mark(self._transactions, PeriodState.MUST_START_OVER)
+            reason = say.FINISHED_IN_COPY.reason(other_database, this_database)
+            JobStore(run).set_state(self._transactions, PeriodState.MUST_START_OVER)
             self._report(lease, {"code": "blocked", "reason": reason_of(reason)})
         else:
-            reason = say.NAME_TAKEN(label, there, here)
-        raise LeaseError(f"{run} did not begin: {reason}")
+            reason = say.NAME_TAKEN.reason(label, other_database, this_database)
+        raise did_not_begin(run, reason)

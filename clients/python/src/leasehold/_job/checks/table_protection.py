@@ -8,90 +8,80 @@ from ... import _say as say
 from ..._attempt.checks import Basis
 from ..._db import sql
 from ..._db.statements import UNSEEN
-from ..output import table_usage as tables
-from ..calendar import Period
+from ..._message import Reason
+from ..output import table_usage
 from ..output.entries import tables_of
-from ..spec import Job
-from ..store.part_note import Note
-from ..store.job_store import PERIOD, Record, Row
+from ..output.table_usage import bare_names, is_user_table
+from ..spec import JobSpec
+from ..store.job_store import JobStore
+from ..store.part_note import PartNote
 from ..transactions import Transactions
 
 
-def _declared(job: Job) -> frozenset[str]:
-    return tables_of(job.output) | tables.bare(job.exempt) | {UNSEEN}
+class TableProtectionCheck:
+    def __init__(self, job: JobSpec, note: PartNote) -> None:
+        """`note` is that of all parts together."""
+        self._job = job
+        self._has_written = note.has_written
+        self._usage = note.usage
+        self._declared = tables_of(job.output) | bare_names(job.exempt) | {UNSEEN}
+
+    def find_unprotected(self, period: str, basis: Basis, transactions: Transactions) -> frozenset[str]:
+        """Returns the tables that the chunks have only read, and whose edits would go unnoticed."""
+        job = self._job
+        tables = self._usage.reads - self._usage.writes - self._declared - bare_names(basis.watched_tables())
+        if not tables:
+            return tables
+        with transactions.on_driver() as driver:
+            if job.after:
+                tables -= tables_of(JobStore(job.earlier_run_of(period)).read_period_in(driver).plan.output)
+            if tables and job.guard_database == transactions.source:
+                tables -= table_usage.find_guarded(driver, basis.guarded_types())
+            if tables:
+                tables -= table_usage.find_seemingly_read(driver, self._usage.writes)
+        if tables:  # A watched query may read them through a view.
+            for watched in basis.explain_watches(lambda driver: table_usage.find_usage(driver, job.name)):
+                if watched:
+                    tables -= watched.reads
+        return tables
+
+    def find_updated_apart(self, updated: Iterable[str]) -> Reason | None:
+        """Describes the tables that the chunks' code has updated only in other transactions than the chunks'."""
+        if not self._usage.has_all_writes:
+            return None
+        tables = list(filter(is_user_table, bare_names(updated) - self._usage.writes - self._declared))
+        return say.UPDATED_APART.reason(listed(tables)) if tables else None
+
+    # The following methods run in the transaction of a discard, after the discard itself.
+
+    def find_undiscarded(self, driver: Any) -> Reason | None:
+        """Describes the tables that the chunks have written, and the discard has not."""
+        written = self._usage.writes - self._declared
+        discard_usage = table_usage.find_usage(driver, self._job.name) if written else None
+        if discard_usage is None:
+            return None
+        tables = written - discard_usage.writes
+        return say.UNDISCARDED_WRITE.reason(listed(tables), "a discard function") if tables else None
+
+    def is_discard_blind(self, driver: Any, discarded: Iterable[str]) -> bool:
+        """Whether the server hides what the chunks wrote, and their statements leave room for a missed write."""
+        could_show_usage = sql.dialect(driver) and not _backend.current.may_share_transaction
+        if not (could_show_usage and self._has_written):
+            return False
+        if table_usage.find_usage(driver, self._job.name) is not None:
+            return False
+        if self._usage.writes - self._declared - bare_names(discarded):
+            return True
+        return not self._usage.has_all_writes or table_usage.may_have_trigger(driver, self._usage.writes)
 
 
-def find_unprotected(
-    job: Job, period: str, parts: Iterable[Row], basis: Basis, transactions: Transactions
-) -> frozenset[str]:
-    """The tables that the chunks have read although an edit would go unnoticed. What they write is their own."""
-    touched = Note.highest(row.note for row in parts).touched
-    if not (left := touched.reads - touched.writes - _declared(job) - tables.bare(basis.watched_tables())):
-        return left
-    with transactions.begin() as (_, driver, _):
-        if job.after:
-            earlier = Record(job.run_of(period, job.after)).read_in(driver).get(PERIOD, Row())
-            left -= tables_of(earlier.plan.get("output", ()))
-        if left and job.guard_database == transactions.source:
-            left -= tables.find_guarded(driver, basis.guarded_types())
-        if left:
-            left -= tables.find_seemingly_read(driver, touched.writes)
-    for watched in basis.explain_watches(lambda driver: tables.find_touched(driver, job.name)) if left else ():
-        left -= watched.reads if watched else set()
-    return left
-
-
-def describe_unprotected(found: frozenset[str], basis: Basis) -> tuple[str | None, str | None]:
-    """A doubt, and a report that is none. The report has the tables whose names are words of a watched query:
-    jobs that were written for 0.6.0 may rely on the release of their periods."""
-    named = found & tables.bare(basis.watched_names())
-    return (
-        say.UNPROTECTED_READ(", ".join(sorted(found - named))) if found - named else None,
-        say.WATCHED_IN_NAME_ONLY(", ".join(sorted(named))) if named else None,
-    )
-
-
-def find_misread_bounds(job: Job, period: Period, basis: Basis) -> str | None:
-    """Describes a watched query that compares a bound with a column of the other sort: only one of them has a zone."""
-    if not (job.calendar and (query := basis.find_zone_dependent(period.start))):
-        return None
-    return say.ZONE_MISMATCH(
-        "a watched query reads the period's bounds in the session's time zone, so the job may cover other hours than "
-        "its period's. For a column without a zone, name the zone of its values in the calendar's column_zone, and "
-        f"pass each bound with replace(tzinfo=None). For any other, pass it as it is: {query}"
-    )
-
-
-def find_updated_apart(job: Job, parts: Iterable[Row], updated: Iterable[str]) -> str | None:
-    """Describes what the chunks' code has updated only in other transactions, if the server shows the chunks' own."""
-    own = Note.highest(row.note for row in parts).touched
-    left = sorted(filter(tables.is_users, tables.bare(updated) - own.writes - _declared(job)))
-    if not (left and own.has_all_writes):
-        return None
-    return say.UPDATED_APART(", ".join(left))
-
-
-def is_blind(job: Job, parts: Iterable[Row], driver: Any, discarded: Iterable[str]) -> bool:
-    """In the discard's transaction, once that has run: whether a server that could tell what the chunks have written
-    has not, and their statements leave room for a write that the discard has missed."""
-    note = Note.highest(row.note for row in parts)
-    can_tell = sql.dialect(driver) and not _backend.current.may_share_transaction
-    if not (can_tell and note.wrote and tables.find_touched(driver, job.name) is None):
-        return False
-    left = note.touched.writes - _declared(job) - tables.bare(discarded)
-    return bool(left) or not note.touched.has_all_writes or tables.may_have_trigger(driver, note.touched.writes)
-
-
-def find_own_change(written: Iterable[str], basis: Basis) -> str:
-    """What to add to the cause when a watched query has changed. Empty if it reads no table that the chunks write."""
-    if not (basis.has_changed_watch and (both := sorted(tables.bare(basis.watched_tables()).intersection(written)))):
+def hint_at_own_change(written: Iterable[str], basis: Basis) -> str:
+    """Returns what to add to the error if a watched query has changed, and reads a table that the chunks write."""
+    if not basis.has_changed_watch:
         return ""
-    return say.OWN_CHANGE(", ".join(both))
+    tables = bare_names(basis.watched_tables()).intersection(written)
+    return say.OWN_CHANGE(listed(tables)) if tables else ""
 
 
-def find_undiscarded(job: Job, parts: Iterable[Row], driver: Any) -> str | None:
-    """In the discard's transaction, once that has run: describes what the chunks have written and it has not."""
-    left = Note.highest(row.note for row in parts).touched.writes - _declared(job)
-    if not (left and (discarded := tables.find_touched(driver, job.name)) and (left := left - discarded.writes)):
-        return None
-    return say.UNDISCARDED_WRITE(", ".join(sorted(left)), "a discard function")
+def listed(tables: Iterable[str]) -> str:
+    return ", ".join(sorted(tables))

@@ -7,165 +7,193 @@ from typing import Any, NamedTuple
 
 from ... import _say as say
 from ..calendar import Calendar, Period, read_name
-from .table_usage import bare
+from . import model_columns
+from .table_usage import bare_name, bare_names
 
 _NAME = re.compile(r'[^\W\d][\w$]*|"[^"`]+"|`[^"`]+`')
 _PATH = rf"(?:(?:{_NAME.pattern})\.){{0,2}}(?:{_NAME.pattern})"
-_ENTRY = re.compile(rf"(?is)({_PATH})(?:\s+WHERE\s+(\S.*)|\s+REFERENCES\s+({_PATH}))?")
+_ENTRY = re.compile(rf"(?is)(?P<path>{_PATH})(?:\s+WHERE\s+(?P<where>\S.*)|\s+REFERENCES\s+(?P<target>{_PATH}))?")
 _QUALIFIER = re.compile(rf"({_NAME.pattern})\.")
 _VALUES = ("period", "year", "month", "day", "first_day", "last_day", "start", "end")
 _QUOTED_OR_VALUE = re.compile(rf"""'[^']*'|"[^"]*"|`[^`]*`|(?<![:\w\]]):({"|".join(_VALUES)})\b""")
 
 
 class Value(NamedTuple):
+    """A parameter that the period fills in, such as :period or :first_day."""
+
     name: str
 
 
 class Name(NamedTuple):
-    """Of a table or a column. Each server has its own quotes."""
+    """The dotted name of a table or a column. It is kept in parts, because each server has its own quotes."""
 
     parts: Sequence[str]
 
+    @property
+    def bare(self) -> str:
+        return bare_name(self.parts[-1])
 
-Condition = list[str | Value | Name]
+
+Sql = list[str | Value | Name]
+"""A statement or a part of one. `Output.render` makes a server's text and parameters of it."""
 
 
-class Entry(NamedTuple):
+class OutputEntry(NamedTuple):
     table: Name
-    column: Name | None
-    """The one that holds the period's name."""
-    condition: Condition
+    period_column: Name | None
+    """The column that holds the period's name. An entry with a foreign key or its own condition has none."""
+    condition: Sql
+    """Selects the period's rows."""
+
+
+class KeptRows(NamedTuple):
+    """One entry of a job's option `keep`."""
+
+    table: Name
+    of_period: Sql
+    """Selects the period's rows in that table."""
+    condition: str
+    """Selects those of them that must never be discarded."""
 
 
 def entries_of(output: Any, calendar: Calendar | None) -> tuple[str, ...]:
-    """From text, a Django model's field, a SQLAlchemy column, or a list of those. Raises if one is invalid."""
+    """Checks a job's option `output`, and returns its entries as text."""
+    if output is None:
+        return ()
     entries = list[str]()
-    for one in output if isinstance(output, list | tuple) else [] if output is None else [output]:
-        entries.append(one if isinstance(one, str) else _text_of(one, entries))
-        used = {piece.name for piece in parse(entries)[entries[-1]].condition if isinstance(piece, Value)}
-        if used - {"period"} and not calendar:
-            raise ValueError(f"invalid output {entries[-1]!r}: without a calendar, a period has only :period")
-        if used & {"start", "end"} and not (calendar and calendar.column_zone):
-            raise ValueError(f"invalid output {entries[-1]!r}: :start and :end need the calendar's column_zone")
+    for declared in as_list(output):
+        entry = declared if isinstance(declared, str) else _entry_of_column(declared, entries)
+        entries.append(entry)
+        values = {piece.name for piece in parse(entries)[entry].condition if isinstance(piece, Value)}
+        if values - {"period"} and not calendar:
+            raise ValueError(f"invalid output {entry!r}: without a calendar, a period has only :period")
+        if values & {"start", "end"} and not (calendar and calendar.column_zone):
+            raise ValueError(f"invalid output {entry!r}: :start and :end need the calendar's column_zone")
     return tuple(entries)
 
 
-def parse(entries: Sequence[str]) -> dict[str, Entry]:
-    """Each may refer to those before it."""
-    parsed = dict[str, Entry]()
+def as_list(option: Any) -> list[Any]:
+    """Reads an option that takes either one value or several."""
+    return list(option) if isinstance(option, list | tuple) else [option]
+
+
+def parse(entries: Sequence[str]) -> dict[str, OutputEntry]:
+    """Parses the entries in order, because each may refer to those before it."""
+    parsed = dict[str, OutputEntry]()
     for entry in entries:
-        parsed[entry] = _parse_one(entry, parsed.values())
+        parsed[entry] = _parse_entry(entry, parsed.values())
     return parsed
 
 
-def _parse_one(entry: str, earlier: Iterable[Entry]) -> Entry:
-    if not (found := _ENTRY.fullmatch(entry)):
+def _parse_entry(entry: str, earlier: Iterable[OutputEntry]) -> OutputEntry:
+    """A line break follows the user's condition, in case that ends with a comment."""
+    match = _ENTRY.fullmatch(entry)
+    if not match:
         raise _invalid(entry)
-    names, condition = _NAME.findall(found[1]), _split(found[2] or "")
-    if any(isinstance(piece, Value) for piece in condition):
-        return Entry(Name(names), None, ["(", *condition, "\n)"])
-    if len(names) == 1:
+    path = _NAME.findall(match["path"])
+    where = _split_at_values(match["where"] or "")
+    if any(isinstance(piece, Value) for piece in where):
+        return OutputEntry(Name(path), None, ["(", *where, "\n)"])
+    if len(path) == 1:
         raise _invalid(entry)
-    table, column = Name(names[:-1]), Name(names)
-    if not found[3]:
-        further = [" AND (", *condition, "\n)"] if found[2] else []
-        return Entry(table, column, [column, " = ", Value("period"), *further])
-    key = _NAME.findall(found[3])
-    if not (parents := rows_in(earlier, "".join(key[-2:-1]))[1]):
+    table, column = Name(path[:-1]), Name(path)
+    if not match["target"]:
+        condition: Sql = [column, " = ", Value("period")]
+        if match["where"]:
+            condition += [" AND (", *where, "\n)"]
+        return OutputEntry(table, column, condition)
+    target = _NAME.findall(match["target"])
+    parent = Name(target[:-1])
+    parent_rows = condition_in(earlier, parent) if parent.parts else []
+    if not parent_rows:
         raise ValueError(say.OUTPUT_WITHOUT_PARENT(repr(entry)))
-    return Entry(table, None, [column, " IN (SELECT ", Name(key), " FROM ", Name(key[:-1]), " WHERE ", *parents, ")"])
+    parent_keys: Sql = ["SELECT ", Name(target), " FROM ", parent, " WHERE ", *parent_rows]
+    return OutputEntry(table, None, [column, " IN (", *parent_keys, ")"])
 
 
-def parse_kept(entries: Sequence[str], kept: str) -> tuple[Name, Condition, str]:
-    """Returns its table, the period's rows there, and the condition for keeping one."""
-    found = _ENTRY.fullmatch(kept)
-    names = _NAME.findall(found[1]) if found and not found[3] else [""]
-    if not (found and (rows := rows_in(parse(entries).values(), names[-1])[1])):
-        raise ValueError(say.KEEP_INVALID(repr(kept)))
-    return Name(names), rows, found[2] or "1 = 1"
+def parse_kept(entries: Sequence[str], kept: str) -> KeptRows:
+    match = _ENTRY.fullmatch(kept)
+    if match and not match["target"]:
+        table = Name(_NAME.findall(match["path"]))
+        if of_period := condition_in(parse(entries).values(), table):
+            return KeptRows(table, of_period, match["where"] or "1 = 1")
+    raise ValueError(say.KEEP_INVALID(repr(kept)))
 
 
-def rows_in(entries: Iterable[Entry], table: str) -> tuple[Name, Condition]:
-    """That table as they spell it, and the rows of all its entries. Empty if it has none."""
-    own = [one for one in entries if bare(one.table.parts[-1:]) == bare([table])]
-    rows: Condition = [piece for one in own for piece in (" OR ", "(", *one.condition, ")")]
-    return own[0].table if own else Name([]), rows[1:]
+def condition_in(entries: Iterable[OutputEntry], table: Name) -> Sql:
+    """Returns the condition for the rows of all entries in that table. It is empty if the table has no entry."""
+    return joined(" OR ", [["(", *entry.condition, ")"] for entry in entries if entry.table.bare == table.bare])
 
 
-def table_in(entries: Sequence[str], columns: str) -> str:
-    """The table by which the columns are qualified, or else the first one."""
-    named, tables = bare(_QUALIFIER.findall(columns)), [one.table.parts[-1] for one in parse(entries).values()]
-    return next(iter(bare([next((one for one in tables if bare([one]) <= named), tables[0])])))
+def joined(separator: str, terms: Iterable[Sql]) -> Sql:
+    pieces = Sql()
+    for term in terms:
+        if pieces:
+            pieces.append(separator)
+        pieces += term
+    return pieces
+
+
+def table_of_columns(entries: Sequence[str], columns: str) -> str:
+    """Returns the output table by which the columns are qualified, or else the first one."""
+    qualifiers = bare_names(_QUALIFIER.findall(columns))
+    tables = [entry.table.bare for entry in parse(entries).values()]
+    return next((table for table in tables if table in qualifiers), tables[0])
 
 
 def expression_of(text: str) -> str | Name:
-    """A column gets each server's own quotes."""
+    """Returns a plain column as a Name, so that it gets each server's quotes. Other SQL stays as it is."""
     return Name(_NAME.findall(text)) if re.fullmatch(_PATH, text) else text
 
 
 def tables_of(entries: Sequence[str]) -> frozenset[str]:
-    return bare(entry.table.parts[-1] for entry in parse(entries).values())
+    return frozenset(entry.table.bare for entry in parse(entries).values())
 
 
 def values_of(period: Period) -> Mapping[str, object]:
-    """Days are those of the calendar's zone, which the name has. Times are in the column zone."""
-    if period._bounds is None or not (reading := read_name(period.name)):
+    """Returns what each Value stands for. Days are in the calendar's zone, and times are in its column zone."""
+    days = read_name(period.name)
+    if period._bounds is None or days is None:
         return {"period": period.name}
-    first, seconds = reading[0], period.end.timestamp() - period.start.timestamp()
-    last = first + timedelta(days=round(seconds / 86400) - 1)
-    found = (period.name, first.year, first.month, first.day, str(first), str(last), period.start, period.end)
-    return dict(zip(_VALUES, found, strict=True))
+    day_count = round((period.end.timestamp() - period.start.timestamp()) / 86400)
+    return {
+        "period": period.name,
+        "year": days.first.year,
+        "month": days.first.month,
+        "day": days.first.day,
+        "first_day": str(days.first),
+        "last_day": str(days.first + timedelta(days=day_count - 1)),
+        "start": period.start,
+        "end": period.end,
+    }
 
 
 def label_of(entry: str) -> str:
     return entry.replace('"', "")
 
 
-def _split(condition: str) -> Condition:
-    pieces, end = Condition(), 0
-    for found in _QUOTED_OR_VALUE.finditer(condition):
-        if found[1]:
-            pieces += [condition[end : found.start()], Value(found[1])]
-            end = found.end()
+def _split_at_values(condition: str) -> Sql:
+    pieces = Sql()
+    end = 0
+    for match in _QUOTED_OR_VALUE.finditer(condition):
+        if value := match[1]:
+            pieces += [condition[end : match.start()], Value(value)]
+            end = match.end()
     return [*pieces, condition[end:]]
 
 
-def _text_of(one: Any, earlier: list[str]) -> str:
-    """A foreign key refers to an earlier entry, unless it holds the period's name."""
-    if hasattr(field := getattr(one, "field", None), "model"):
-        text, targets = _of_field(field), [_of_field(field.target_field)] if field.is_relation else []  # type: ignore[union-attr]
-    elif hasattr(column := getattr(one, "expression", None), "table"):
-        text, targets = _of_column(column), [_of_column(key.column) for key in getattr(column, "foreign_keys", ())]
-    else:
-        raise TypeError(f"invalid output {one!r}: give the period's column, as Payout.period or 'payout.period'")
-    parsed = parse(earlier).values()
-    for target in targets:
-        *_, table, name = _NAME.findall(target)
-        parents = [entry.column for entry in parsed if bare(entry.table.parts[-1:]) == bare([table])]
-        if parents and not any(parent and bare(parent.parts[-1:]) == bare([name]) for parent in parents):
-            return f"{text} REFERENCES {target}"
-    return text
-
-
-def column_text(one: Any) -> str:
-    """Of a Django model's field or a SQLAlchemy column."""
-    if hasattr(field := getattr(one, "field", None), "model"):
-        return _of_field(field)
-    if hasattr(column := getattr(one, "expression", None), "table"):
-        return _of_column(column)
-    raise TypeError(f"invalid column {one!r}: give it as Payout.amount, or as SQL such as 'SUM(amount)'")
-
-
-def _of_field(field: Any) -> str:
-    return _quoted(field.model._meta.db_table.strip('"'), field.column)
-
-
-def _of_column(column: Any) -> str:
-    return _quoted(column.table.schema, column.table.name, column.name)
-
-
-def _quoted(*names: str | None) -> str:
-    return ".".join(f'"{name}"' for name in names if name)
+def _entry_of_column(attribute: Any, earlier: list[str]) -> str:
+    """A foreign key to an earlier entry's table refers to that entry, unless the key itself is the period's name."""
+    name = model_columns.name_of(attribute)
+    if name is None:
+        raise TypeError(f"invalid output {attribute!r}: give the period's column, as Payout.period or 'payout.period'")
+    for target in model_columns.targets_of(attribute):
+        *_, table, column = map(bare_name, _NAME.findall(target))
+        parents = [entry for entry in parse(earlier).values() if entry.table.bare == table]
+        period_columns = {parent.period_column.bare for parent in parents if parent.period_column}
+        if parents and column not in period_columns:
+            return f"{name} REFERENCES {target}"
+    return name
 
 
 def _invalid(entry: str) -> ValueError:

@@ -7,100 +7,100 @@ from typing import Any
 
 from ... import _say as say
 from ..._db import sql
+from ..._message import Reason
 from ..calendar import Period
-from .entries import Condition, Name, Value, label_of, parse, parse_kept, values_of
-from ..transactions import Transactions
+from .entries import Name, OutputEntry, Sql, Value, label_of, parse, parse_kept, values_of
 
-_CONVERSIONS = (1292, 1366, 1525)  # MySQL's warnings that it has compared something else than the period's name
-_NOT_A_NUMBER = "22P02"  # PostgreSQL's error instead
-_DASHED = re.compile(r"\d{4}(-\d\d){1,2}")
+_CONVERSION_WARNINGS = (1292, 1366, 1525)  # With these, MySQL has compared something else than the period's name.
 
 Counts = dict[str, int]
+"""The number of a period's rows for each entry of the output."""
 
 
 class Output:
-    """That of one period. A method that takes a driver is part of its open transaction."""
+    """The output of one period. A method that takes a driver runs in that driver's open transaction."""
 
-    def __init__(self, entries: Sequence[str], period: Period, kept: Sequence[str] = ()) -> None:
+    def __init__(self, entries: Sequence[str], period: Period, keep: Sequence[str] = ()) -> None:
         self.entries = parse(entries)
-        self._kept = {one: parse_kept(entries, one) for one in kept}
-        self._period, self._values = period, values_of(period)
+        self._kept = {text: parse_kept(entries, text) for text in keep}
+        self._period = period
+        self._values = values_of(period)
 
     def count(self, driver: Any) -> Counts:
-        return {entry: self._count(driver, entry) for entry in self.entries}
+        return {text: self._count(driver, entry) for text, entry in self.entries.items()}
 
-    def check(self, driver: Any) -> Counts:
-        """Counts, and raises ValueError if an entry names no column that can hold the period's name."""
+    def check_and_count(self, driver: Any) -> Counts:
+        """Counts the rows, and raises ValueError if an entry names no column that can hold the period's name."""
         counts = Counts()
-        for entry in self.entries:
+        for text, entry in self.entries.items():
             try:
-                counts[entry] = self._count(driver, entry)
-                problem = self._find_conversion(driver, entry) if sql.dialect(driver) == sql.MYSQL else None
+                counts[text] = self._count(driver, entry)
+                problem = self.find_conversion(driver, entry)
             except Exception as error:
                 problem = sql.message_of(error).partition("\n")[0]
             if problem is not None:
-                raise ValueError(f"cannot use the output {label_of(entry)} for the period {self._period}: {problem}")
+                raise ValueError(f"cannot use the output {label_of(text)} for the period {self._period}: {problem}")
         return counts
 
-    def find_wrong_format(self, transactions: Transactions) -> str | None:
-        """Describes a column that cannot hold a name such as 2026-11. Any other fault is left to `check`."""
-        name = self._period.name
-        for entry, (table, column, rows) in self.entries.items():
-            if not (column and _DASHED.fullmatch(name)):
-                continue
-            try:
-                with transactions.begin() as (_, driver, _):
-                    self._execute(driver, ["SELECT 1 FROM ", table, " WHERE ", *rows, "\nLIMIT 0"])
-                    is_wrong = sql.dialect(driver) == sql.MYSQL and bool(self._find_conversion(driver, entry))
-            except Exception as error:
-                is_wrong = sql.sqlstate(error) == _NOT_A_NUMBER
-            if is_wrong:
-                return say.PERIOD_FORMAT(label_of(entry), name, name.replace("-", ""))
-        return None
+    def find_conversion(self, driver: Any, entry: OutputEntry) -> str | None:
+        """After a query of the entry, returns MySQL's warning if it has taken a name such as 2026-06 for 2026."""
+        if sql.dialect(driver) != sql.MYSQL:
+            return None
+        warnings = sql.rows(driver, "SHOW WARNINGS")
+        if entry.period_column:  # An empty table gives no warning, so compare a value of the column's type as well.
+            no_row: Sql = ["SELECT ", entry.period_column, " FROM ", entry.table, " WHERE false"]
+            self.execute(driver, ["SELECT COALESCE((", *no_row, "), 0) = ", Value("period")])
+            warnings += sql.rows(driver, "SHOW WARNINGS")
+        return next((text for _, code, text in warnings if code in _CONVERSION_WARNINGS), None)
 
-    def find_kept(self, driver: Any, locks: bool) -> str | None:
-        """Describes rows that must not be discarded. With `locks`, none of the others becomes one until the commit."""
+    def find_kept(self, driver: Any, *, locks: bool) -> Reason | None:
+        """Describes rows that must not be discarded. With `locks`, no other row can become one until the commit."""
         lock = " FOR UPDATE" if locks and sql.dialect(driver) else ""
-        for text, (table, rows, condition) in self._kept.items():
-            head = f"SELECT count(kept) FROM (SELECT CASE WHEN ({condition}\n) THEN 1 END AS kept FROM "
-            if count := int(self._execute(driver, [head, table, " WHERE ", *rows, f"{lock}) marked"])[0][0]):
-                return say.MUST_KEEP(count, label_of(text))
+        for text, kept in self._kept.items():
+            mark = f"CASE WHEN ({kept.condition}\n) THEN 1 END"
+            marked: Sql = [f"SELECT {mark} AS kept FROM ", kept.table, " WHERE ", *kept.of_period, lock]
+            if count := int(self.execute(driver, ["SELECT count(kept) FROM (", *marked, ") marked"])[0][0]):
+                return say.MUST_KEEP.reason(count, label_of(text))
         return None
 
     def delete(self, driver: Any) -> None:
-        """The last entry first, because it may refer to the earlier ones."""
-        for table, _, rows in reversed(self.entries.values()):
-            self._execute(driver, ["DELETE FROM ", table, " WHERE ", *rows])
+        """Deletes the last entry's rows first, because they may refer to those of earlier entries."""
+        for entry in reversed(self.entries.values()):
+            self.execute(driver, ["DELETE FROM ", entry.table, " WHERE ", *entry.condition])
 
-    def render(self, pieces: Condition, dialect: str | None, mark: str) -> tuple[str, list[object]]:
-        """PostgreSQL gives text the column's type, and ignores a time's offset if that has no zone."""
-        text, parameters = "", list[object]()
-        for piece in pieces:
-            if isinstance(piece, Name):
-                words = re.sub('["`]', "`" if dialect == sql.MYSQL else '"', ".".join(piece.parts))
-            elif isinstance(piece, Value):
-                if isinstance(value := self._values[piece.name], datetime):
-                    value = str(value if dialect == sql.POSTGRESQL else value.replace(tzinfo=None))
+    def execute(self, driver: Any, statement: Sql) -> list[tuple[Any, ...]]:
+        return sql.rows(driver, *self.render(statement, sql.dialect(driver), sql.mark_of(driver)))
+
+    def render(self, statement: Sql, dialect: str | None, mark: str) -> tuple[str, list[object]]:
+        """Returns the statement's text and its parameters. `mark` is the driver's placeholder."""
+        quote = "`" if dialect == sql.MYSQL else '"'
+        percent = "%%" if mark == "%s" else "%"
+        text = ""
+        parameters = list[object]()
+        for piece in statement:
+            if isinstance(piece, Value):
                 text += mark
-                parameters.append(value)
-                continue
+                parameters.append(self._parameter(piece, dialect))
+            elif isinstance(piece, Name):
+                text += re.sub('["`]', quote, ".".join(piece.parts)).replace("%", percent)
             else:
-                words = piece
-            text += words.replace("%", "%%") if mark == "%s" else words
+                text += piece.replace("%", percent)
         return text, parameters
 
-    def _count(self, driver: Any, entry: str) -> int:
-        table, _, rows = self.entries[entry]
-        return int(self._execute(driver, ["SELECT count(*) FROM ", table, " WHERE ", *rows])[0][0])
+    def _parameter(self, value: Value, dialect: str | None) -> object:
+        """A time is passed as text. PostgreSQL gives it the column's type, and drops the offset if that has no zone."""
+        parameter = self._values[value.name]
+        if not isinstance(parameter, datetime):
+            return parameter
+        return str(parameter if dialect == sql.POSTGRESQL else parameter.replace(tzinfo=None))
 
-    def _find_conversion(self, driver: Any, entry: str) -> str | None:
-        """MySQL only warns if it takes 2026-06 for the number 2026, and not even that in an empty table."""
-        (table, column, _), warnings = self.entries[entry], sql.rows(driver, "SHOW WARNINGS")
-        if column:
-            value: Condition = ["SELECT COALESCE((SELECT ", column, " FROM ", table, " WHERE false), 0)"]
-            self._execute(driver, [*value, " = ", Value("period")])
-            warnings += sql.rows(driver, "SHOW WARNINGS")
-        return next((text for _, code, text in warnings if code in _CONVERSIONS), None)
+    def _count(self, driver: Any, entry: OutputEntry) -> int:
+        return int(self.execute(driver, ["SELECT count(*) FROM ", entry.table, " WHERE ", *entry.condition])[0][0])
 
-    def _execute(self, driver: Any, pieces: Condition) -> list[tuple[Any, ...]]:
-        return sql.rows(driver, *self.render(pieces, sql.dialect(driver), sql.mark_of(driver)))
+
+def find_loss(expected: Counts, counts: Counts) -> str | None:
+    """Describes the first entry that has fewer rows than expected."""
+    for entry, count in counts.items():
+        if count < expected.get(entry, 0):
+            return f"its output {label_of(entry)} had {expected[entry]} rows of this period, and has {count} now"
+    return None

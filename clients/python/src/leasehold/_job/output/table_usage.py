@@ -55,84 +55,116 @@ _REMEDIES = {
     "performance_schema_instrument=wait/lock/metadata/sql/mdl=ON, and grant its login SELECT on "
     "performance_schema.metadata_locks and performance_schema.threads",
 }
-_warned: set[str] = set()
-unseen: set[str] = set()
-"""The jobs whose last look has failed, although their server could tell."""
+_warned_jobs: set[str] = set()
+jobs_without_usage: set[str] = set()
+"""The jobs whose last question got no answer, although their server could be set up to give one."""
 
 
-class Touched(NamedTuple):
-    """Names without a schema, in lower case."""
+class TableUsage(NamedTuple):
+    """The tables that transactions have read and written, by their bare names."""
 
     reads: frozenset[str] = frozenset()
     writes: frozenset[str] = frozenset()
 
     @classmethod
-    def of_statements(cls, targets: Iterable[str]) -> "Touched":
-        """For a server that cannot tell."""
-        return cls(writes=frozenset(one for one in bare(targets) if is_users(one) or one == UNSEEN))
+    def of_statements(cls, targets: Iterable[str]) -> "TableUsage":
+        """Takes the written tables from the statements' text, for a server that does not show its locks."""
+        return cls(writes=frozenset(name for name in bare_names(targets) if is_user_table(name) or name == UNSEEN))
 
     @property
     def has_all_writes(self) -> bool:
         return bool(self.writes) and UNSEEN not in self.writes
 
-    def merge(self, other: "Touched") -> "Touched":
-        return Touched(self.reads | other.reads, self.writes | other.writes)
+    def merge(self, other: "TableUsage") -> "TableUsage":
+        return TableUsage(self.reads | other.reads, self.writes | other.writes)
 
 
-def bare(names: Iterable[str]) -> frozenset[str]:
-    return frozenset(name.rpartition(".")[2].strip('"`').lower() for name in names)
+def bare_name(name: str) -> str:
+    """Returns the name in lower case, without its schema and its quotes."""
+    return name.rpartition(".")[2].strip('"`').lower()
 
 
-def is_users(table: str) -> bool:
+def bare_names(names: Iterable[str]) -> frozenset[str]:
+    return frozenset(map(bare_name, names))
+
+
+def is_user_table(table: str) -> bool:
     return not _FRAMEWORKS_OWN.fullmatch(table)
 
 
-def find_touched(driver: Any, job: str) -> Touched | None:
-    """In a transaction that has used a table. None if the server cannot tell, which is logged once for each job."""
+def find_usage(driver: Any, job: str) -> TableUsage | None:
+    """Returns what the open transaction has used, which must be at least one table. None if the server cannot tell."""
     if _backend.current.may_share_transaction:
         return None
-    statement = _locks_of(driver)
-    try:
-        found = sql.rows(driver, statement) if statement else []
-    except Exception as error:
-        if sql.number_of(error) is None or sql.has_rolled_back(error):  # others leave the transaction as it was
-            raise
-        found = []
-    (unseen.add if not found and statement in _REMEDIES else unseen.discard)(job)
-    if not found:
-        if job not in _warned:
-            _warned.add(job)
-            remedy = _REMEDIES.get(statement or "")
-            (log.warning if remedy else log.info)(say.TABLES_UNSEEN(job, f": {remedy}" if remedy else ""))
+    query = _query_for_locks(driver)
+    locks = _read_locks(driver, query) if query else []
+    remedy = _REMEDIES.get(query or "")
+    if remedy and not locks:
+        jobs_without_usage.add(job)
+    else:
+        jobs_without_usage.discard(job)
+    if not locks:
+        _log_once(job, remedy)
         return None
-    locks = [(sql.text_of(name).lower(), is_write) for name, is_write, *schema in found if not _is_servers(schema)]
-    locks = [lock for lock in locks if is_users(lock[0])]
-    return Touched(*(frozenset(name for name, is_write in locks if is_write == wanted) for wanted in (False, True)))
+    reads, writes = set[str](), set[str]()
+    for name, is_write, *schema in locks:  # Only MySQL's rows have the schema.
+        if schema and sql.text_of(schema[0]) in _SERVERS_OWN:
+            continue
+        tables = writes if is_write else reads
+        tables.add(sql.text_of(name).lower())
+    return TableUsage(frozenset(filter(is_user_table, reads)), frozenset(filter(is_user_table, writes)))
 
 
 def find_guarded(driver: Any, types: set[str]) -> frozenset[str]:
-    """The tables of those guards. A guard by a fence column does not show its type."""
-    statement = GUARDED_MYSQL if sql.dialect(driver) == sql.MYSQL else GUARDED_POSTGRESQL
-    found = sql.rows(driver, statement) if types else []
-    return frozenset(sql.text_of(name).lower() for name, kind in found if kind is None or sql.text_of(kind) in types)
+    """Returns the tables of the guards with those types. A guard by a fence column shows no type, so it counts too."""
+    if not types:
+        return frozenset()
+    rows = sql.rows(driver, GUARDED_MYSQL if sql.dialect(driver) == sql.MYSQL else GUARDED_POSTGRESQL)
+    return frozenset(sql.text_of(name).lower() for name, kind in rows if kind is None or sql.text_of(kind) in types)
 
 
-def may_have_trigger(driver: Any, names: frozenset[str]) -> bool:
-    found = sql.rows(driver, TRIGGERED_MYSQL) if sql.dialect(driver) == sql.MYSQL else []
-    return not bare(sql.text_of(name) for (name,) in found).isdisjoint(names | {"*"})
+def may_have_trigger(driver: Any, tables: frozenset[str]) -> bool:
+    if sql.dialect(driver) != sql.MYSQL:
+        return False
+    triggered = bare_names(sql.text_of(name) for (name,) in sql.rows(driver, TRIGGERED_MYSQL))
+    return not triggered.isdisjoint(tables | {"*"})
 
 
-def find_seemingly_read(driver: Any, writes: frozenset[str]) -> frozenset[str]:
-    found = sql.rows(driver, SEEMINGLY_READ_MYSQL) if sql.dialect(driver) == sql.MYSQL else []
-    groups = [{sql.text_of(name).lower() for name in row if name} for row in found]
-    return frozenset[str]().union(*(group for group in groups if len(group) == 1 or group & writes))
+def find_seemingly_read(driver: Any, writes: frozenset[str]) -> set[str]:
+    """Returns what MySQL locks as if it were a table that is read: views, and the ends of written foreign keys."""
+    if sql.dialect(driver) != sql.MYSQL:
+        return set()
+    found = set[str]()
+    for row in sql.rows(driver, SEEMINGLY_READ_MYSQL):
+        names = {sql.text_of(name).lower() for name in row if name}
+        if len(names) == 1 or names & writes:
+            found |= names
+    return found
 
 
-def _locks_of(driver: Any) -> str | None:
+def _query_for_locks(driver: Any) -> str | None:
     if sql.dialect(driver) == sql.MYSQL:
-        return LOCKS_MARIADB if "MariaDB" in sql.text_of(sql.select(driver, "SELECT VERSION()")[0]) else LOCKS_MYSQL
-    return LOCKS_POSTGRESQL if sql.dialect(driver) and sql.select(driver, MAY_READ_LOCKS_POSTGRESQL)[0] else None
+        version = sql.text_of(sql.select(driver, "SELECT VERSION()")[0])
+        return LOCKS_MARIADB if "MariaDB" in version else LOCKS_MYSQL
+    if sql.dialect(driver) and sql.select(driver, MAY_READ_LOCKS_POSTGRESQL)[0]:
+        return LOCKS_POSTGRESQL
+    return None
 
 
-def _is_servers(schema: list[Any]) -> bool:
-    return bool(schema) and sql.text_of(schema[0]) in _SERVERS_OWN
+def _read_locks(driver: Any, query: str) -> list[tuple[Any, ...]]:
+    try:
+        return sql.rows(driver, query)
+    except Exception as error:
+        if sql.number_of(error) is None or sql.has_rolled_back(error):
+            raise
+        return []  # MySQL has refused the query, and has left the transaction as it was.
+
+
+def _log_once(job: str, remedy: str | None) -> None:
+    if job in _warned_jobs:
+        return
+    _warned_jobs.add(job)
+    if remedy:
+        log.warning(say.TABLES_UNSEEN(job, f": {remedy}"))
+    else:
+        log.info(say.TABLES_UNSEEN(job, ""))

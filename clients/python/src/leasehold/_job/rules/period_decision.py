@@ -1,20 +1,61 @@
-"""What an attempt at a period does, and why. tests/clients/rules/periods.txt has the rules, and defines each fact."""
+"""What an attempt at a period does, and why. tests/clients/rules/periods.txt has the rules, in the same words."""
 
-import enum
-from collections.abc import Collection
+from collections.abc import Container
+from enum import Enum, auto
 from typing import NamedTuple
 
-Fact = enum.Enum(
-    "Fact",
-    "MIXED COMPLETE FINISHED SOME ALL UNTRUSTED NEWER OLDER STEPS CHANGED REOPENED UNREADY FUNCTION BUILT_IN "
-    "ROWS KEPT GONE UNSEEN EMPTY REFUTED ACCEPTED OUTDATED",
-)
-Action = enum.Enum("Action", "BEGIN CONTINUE START_OVER FINISH WAIT BLOCK ACCEPT")
-Cause = enum.Enum(
-    "Cause", "UNREADY SUPERSEDED EMPTY FOREIGN MIXED UNTRUSTED GONE VERSION STEPS BASIS UNSEEN KEPT CHECK"
-)
 
-_BEGUN = frozenset({Fact.MIXED, Fact.COMPLETE, Fact.SOME, Fact.ALL, Fact.UNTRUSTED})
+class Fact(Enum):
+    MIXED = auto()  # The record says that the period must start over.
+    OUTDATED = auto()  # It says so only because of a change, and the output is whole.
+    COMPLETE = auto()  # All work has committed and passed its checks.
+    FINISHED = auto()  # The coordinator has finished the run.
+    SOME = auto()  # Chunks have committed.
+    ALL = auto()  # Every part has ended, and its last chunk has compared the basis.
+    UNTRUSTED = auto()  # A part's position may be behind its output.
+    NEWER = auto()  # This code has a higher version than the record.
+    OLDER = auto()  # This code has a lower version than the record.
+    STEPS = auto()  # This code has other steps or parts than the record.
+    CHANGED = auto()  # The basis differs from the recorded one.
+    REOPENED = auto()  # An operator has retried the period after a cancel or a failed check.
+    ACCEPTED = auto()  # An operator has accepted a change for this attempt.
+    UNREADY = auto()  # The readiness function says no, or the earlier job has not finished the period.
+    FUNCTION = auto()  # The job has a discard function.
+    BUILT_IN = auto()  # The job discards by deleting its declared output.
+    ROWS = auto()  # The output has rows of the period.
+    KEPT = auto()  # Some of those rows must never be discarded.
+    GONE = auto()  # The output has fewer rows than were counted.
+    UNSEEN = auto()  # Chunks have changed rows, but none in the declared output.
+    EMPTY = auto()  # The output's first table has no rows, and the job does not allow that.
+    REFUTED = auto()  # One of the job's checks has failed.
+
+
+class Action(Enum):
+    BEGIN = auto()
+    CONTINUE = auto()
+    START_OVER = auto()
+    FINISH = auto()
+    WAIT = auto()  # A later call may get further by itself.
+    BLOCK = auto()  # The period needs an operator.
+    ACCEPT = auto()  # The record gets the present basis and version, and the attempt decides again.
+
+
+class Cause(Enum):
+    """Why a period does not simply go on. The value of each cause is the fact that explains it."""
+
+    UNREADY = Fact.UNREADY
+    SUPERSEDED = Fact.OLDER
+    EMPTY = Fact.EMPTY
+    FOREIGN = Fact.ROWS
+    MIXED = Fact.MIXED
+    UNTRUSTED = Fact.UNTRUSTED
+    GONE = Fact.GONE
+    VERSION = Fact.NEWER
+    STEPS = Fact.STEPS
+    BASIS = Fact.CHANGED
+    UNSEEN = Fact.UNSEEN
+    KEPT = Fact.KEPT
+    CHECK = Fact.REFUTED
 
 
 class Decision(NamedTuple):
@@ -22,63 +63,79 @@ class Decision(NamedTuple):
     cause: Cause | None = None
 
 
-def at_beginning(facts: Collection[Fact]) -> Decision:
-    objection = _objection(facts)
+def at_beginning(facts: Container[Fact]) -> Decision:
+    """Decides before any work."""
+    objection = _objection_to_output(facts)
     if Fact.FINISHED in facts or (Fact.COMPLETE in facts and not objection):
         return Decision(Action.FINISH)
     if Fact.UNREADY in facts:
         return Decision(Action.WAIT, Cause.UNREADY)
-    if _BEGUN.isdisjoint(facts):
+    has_begun = any(fact in facts for fact in (Fact.MIXED, Fact.COMPLETE, Fact.SOME, Fact.ALL, Fact.UNTRUSTED))
+    if not has_begun:
         return Decision(Action.BLOCK, Cause.FOREIGN) if Fact.ROWS in facts else Decision(Action.BEGIN)
     if Fact.OLDER in facts:
         return Decision(Action.WAIT, Cause.SUPERSEDED)
-    if objection and Fact.ACCEPTED in facts and _is_only_change(facts):
+    if not objection:
+        return Decision(Action.CONTINUE)
+    if Fact.ACCEPTED in facts and _is_output_intact(facts):
         return Decision(Action.ACCEPT, objection)
-    return _redo(facts, objection) if objection else Decision(Action.CONTINUE)
+    return _start_over_or_block(facts, objection)
 
 
-def at_end(facts: Collection[Fact]) -> Decision:
-    """In the transaction that would make the period complete."""
-    if Fact.UNREADY in facts:
-        return _redo(facts, Cause.BASIS)
+def at_end(facts: Container[Fact]) -> Decision:
+    """Decides in the transaction that would make the period complete."""
+    if Fact.UNREADY in facts:  # The earlier job has started over while this one worked.
+        return _start_over_or_block(facts, Cause.BASIS)
     if Fact.GONE in facts:
-        return _redo(facts, Cause.GONE)
+        return _start_over_or_block(facts, Cause.GONE)
+    if Fact.EMPTY in facts and _would_discard_nothing(facts):
+        return Decision(Action.BLOCK, Cause.UNSEEN)
     if Fact.EMPTY in facts:
-        return Decision(Action.BLOCK, Cause.UNSEEN) if _discards_nothing(facts) else Decision(Action.WAIT, Cause.EMPTY)
+        return Decision(Action.WAIT, Cause.EMPTY)
+    if Fact.REFUTED in facts and Fact.CHANGED in facts:
+        return _start_over_or_block(facts, Cause.BASIS)
     if Fact.REFUTED in facts:
-        return _redo(facts, Cause.BASIS) if Fact.CHANGED in facts else Decision(Action.BLOCK, Cause.CHECK)
+        return Decision(Action.BLOCK, Cause.CHECK)
     return Decision(Action.FINISH)
 
 
-def _objection(facts: Collection[Fact]) -> Cause | None:
-    """Why the committed output cannot be kept. The first that applies counts."""
-    is_complete, is_reopened = Fact.COMPLETE in facts, Fact.REOPENED in facts
-    is_open = is_reopened or not is_complete
-    applies = {
-        Cause.MIXED: Fact.MIXED in facts,
-        Cause.UNTRUSTED: Fact.UNTRUSTED in facts and not is_complete,
-        Cause.GONE: Fact.GONE in facts,
-        Cause.VERSION: is_open and Fact.NEWER in facts,
-        Cause.STEPS: is_open and Fact.STEPS in facts,
-        Cause.BASIS: is_open and Fact.CHANGED in facts and (is_reopened or Fact.ALL not in facts),
-    }
-    return next(filter(applies.get, applies), None)
+def _objection_to_output(facts: Container[Fact]) -> Cause | None:
+    """Returns the first reason why the committed output cannot be kept."""
+    if Fact.MIXED in facts:
+        return Cause.MIXED
+    if Fact.UNTRUSTED in facts and Fact.COMPLETE not in facts:
+        return Cause.UNTRUSTED
+    if Fact.GONE in facts:
+        return Cause.GONE
+    if Fact.COMPLETE in facts and Fact.REOPENED not in facts:
+        return None
+    if Fact.NEWER in facts:
+        return Cause.VERSION
+    if Fact.STEPS in facts:
+        return Cause.STEPS
+    # Output that was computed from one basis throughout may finish after a change, unless an operator has reopened it.
+    if Fact.CHANGED in facts and (Fact.ALL not in facts or Fact.REOPENED in facts):
+        return Cause.BASIS
+    return None
 
 
-def _is_only_change(facts: Collection[Fact]) -> bool:
+def _is_output_intact(facts: Container[Fact]) -> bool:
     """Whether the output is whole, and its positions say how far it has come."""
-    is_damaged = any(fact in facts for fact in (Fact.UNTRUSTED, Fact.GONE, Fact.STEPS))
-    return not is_damaged and (Fact.MIXED not in facts or Fact.OUTDATED in facts)
+    if any(fact in facts for fact in (Fact.UNTRUSTED, Fact.GONE, Fact.STEPS)):
+        return False
+    return Fact.MIXED not in facts or Fact.OUTDATED in facts
 
 
-def _redo(facts: Collection[Fact], cause: Cause) -> Decision:
+def _start_over_or_block(facts: Container[Fact], cause: Cause) -> Decision:
     if Fact.KEPT in facts:
         return Decision(Action.BLOCK, Cause.KEPT)
-    if _discards_nothing(facts):
+    if _would_discard_nothing(facts):
         return Decision(Action.BLOCK, Cause.UNSEEN)
-    return Decision(Action.START_OVER if Fact.FUNCTION in facts or Fact.BUILT_IN in facts else Action.BLOCK, cause)
+    if Fact.FUNCTION in facts or Fact.BUILT_IN in facts:
+        return Decision(Action.START_OVER, cause)
+    return Decision(Action.BLOCK, cause)
 
 
-def _discards_nothing(facts: Collection[Fact]) -> bool:
-    """The chunks write somewhere else than the job declares, so a redo would pay again."""
+def _would_discard_nothing(facts: Container[Fact]) -> bool:
+    """Whether the chunks write somewhere else than the job declares, so that starting over would pay again."""
     return Fact.UNSEEN in facts and Fact.BUILT_IN in facts

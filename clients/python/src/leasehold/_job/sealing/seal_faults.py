@@ -3,13 +3,15 @@
 import re
 
 from ... import _say as say
-from ..._money import tables
-from ..output.entries import Condition, Name, expression_of
-from .amount_formula import Formula
-from ..result import TOTALS
-from ..seal import Sealed
+from ..output.entries import Name, Sql, expression_of, joined
+from ..result import TOTALS_MAX
+from .amount_formula import AmountFormula, Term
+from .sealed_rows import SealedRows
 
-# ISO 4217. Those of WORDS are also words, names or countries, so two of them alone prove nothing.
+# The tables of transfers have no room for a longer payee or amount.
+PAYEE_BYTES = 200
+AMOUNT_CHARACTERS = 50
+# These are the codes of ISO 4217. Those in WORDS are also words, names or countries, so they alone prove no currency.
 CURRENCIES = """AED AFN ANG AOA ARS AUD AWG AZN BAM BBD BDT BGN BHD BIF BMD BND BRL BSD BTN BWP BYN BZD CAD CDF CHF CLP
     CNY CRC CVE CZK DJF DKK DOP DZD EGP ERN ETB EUR FJD FKP GBP GHS GIP GMD GNF GTQ GYD HKD HNL HTG HUF IDR ILS INR IQD
     IRR ISK JMD JOD JPY KES KGS KHR KMF KPW KRW KWD KYD KZT LAK LBP LKR LRD LSL LYD MDL MGA MMK MNT MRU MUR MVR MWK MXN
@@ -21,125 +23,162 @@ _CURRENCY = re.compile(r"[A-Za-z0-9_]{1,12}")
 _AMOUNT = re.compile(r"-?[0-9]{1,30}(\.[0-9]+)?")
 _PAYEE = re.compile(r"[^\x00-\x20\x7f-\x9f]([^\x00-\x1f\x7f-\x9f]*[^\x00-\x20\x7f-\x9f])?")
 _IS_FAULTY = f""" HAVING min(sealed_payee) IS NULL OR sum(listed) <> 1 OR count(sealed_amount) = 0
-    OR length(min(sealed_payee)) NOT BETWEEN 1 AND {tables.PAYEE_BYTES}
+    OR length(min(sealed_payee)) NOT BETWEEN 1 AND {PAYEE_BYTES}
     OR length(min(sealed_payee)) <> length(rtrim(min(sealed_payee)))
-    OR length(min(sealed_amount)) > {tables.AMOUNT_CHARACTERS} LIMIT 1"""
+    OR length(min(sealed_amount)) > {AMOUNT_CHARACTERS} LIMIT 1"""
 # The text is off by half a cent, and by more than the 24 bits of a FLOAT explain.
 _HAS_LOST_DIGITS = " WHERE ABS(sealed_value - sealed_amount) > GREATEST(0.005, ABS(sealed_value) / POW(2, 24)) LIMIT 1"
 
 
-def find_fault(sealed: Sealed) -> str | None:
-    """The text follows the name of the run."""
-    if fault := _find_in_currencies(sealed) or _find_lost_digits(sealed):
+def find_fault(sealed: SealedRows) -> str | None:
+    """Describes the first fault, in words that follow the run's name: "has no amount for the payee '7'"."""
+    if fault := _find_unusable_currency(sealed) or _find_lost_digits(sealed):
         return fault
     if isinstance(sealed.amount, Name):
-        return _find_in_list(sealed)
-    formula, columns = Formula(sealed.amount), {name.lower(): name for name in sealed.read_column_names()}
-    if formula.takes_only_others(sealed.columns["table"], columns, Formula(sealed.columns["payee"])):
+        return _find_faulty_payment(sealed)
+    formula = AmountFormula(sealed.amount)
+    columns = {name.lower(): Name([f'"{name}"']) for name in sealed.read_column_names()}
+    if formula.sums_other_payees(sealed.columns.table, columns, AmountFormula(sealed.columns.payee)):
         return say.AMOUNT_OF_OTHERS()
-    if (fault := _find_in_list(sealed)) or not sealed.is_aggregate:
+    if fault := _find_faulty_payment(sealed):
         return fault
-    read = {name: Name([f'"{columns[name]}"']) for name in sorted(formula.names & columns.keys())}
-    return _find_missing(sealed, formula, read) or _find_bare(sealed, formula, read) or _find_mixed(sealed, formula)
+    if not sealed.is_aggregate:
+        return None
+    used_columns = {name: column for name, column in columns.items() if name in formula.names}
+    return (
+        _find_row_without_amount(sealed, formula, used_columns)
+        or _find_ambiguous_column(sealed, formula, used_columns)
+        or _find_mixed_currencies(sealed, formula)
+    )
 
 
-def describe_fault(payee: str | None, count: int, amount: str | None) -> str | None:
-    """Of a payee who is in the list `count` times."""
+def fault_of_payment(payee: str | None, amount: str | None, times_listed: int = 1) -> str | None:
+    """Describes why one line of the sealed list cannot be sent."""
     if not payee:
         return say.PAYEE_MISSING(amount)
-    if not _PAYEE.fullmatch(payee) or len(payee.encode()) > tables.PAYEE_BYTES:
-        return say.PAYEE_UNUSABLE(repr(payee[:60]), tables.PAYEE_BYTES)
-    if count == 0:
+    if not _PAYEE.fullmatch(payee) or len(payee.encode()) > PAYEE_BYTES:
+        return say.PAYEE_UNUSABLE(_excerpt(payee), PAYEE_BYTES)
+    if times_listed == 0:
         return say.PAYEE_UNLISTED(payee)
-    if count > 1:
-        return say.PAYEE_REPEATED(count, payee)
+    if times_listed > 1:
+        return say.PAYEE_REPEATED(times_listed, payee)
     if amount is None:
         return say.AMOUNT_MISSING(payee)
-    if not _AMOUNT.fullmatch(amount) or len(amount) > tables.AMOUNT_CHARACTERS:
-        return say.AMOUNT_INVALID(repr(amount[:60]), payee)
+    if not _AMOUNT.fullmatch(amount) or len(amount) > AMOUNT_CHARACTERS:
+        return say.AMOUNT_INVALID(_excerpt(amount), payee)
     return None
 
 
-def _find_in_currencies(sealed: Sealed) -> str | None:
+def _find_unusable_currency(sealed: SealedRows) -> str | None:
     if sealed.currency is None:
         return None
-    payee, currency = sealed.text(sealed.payee), sealed.text(sealed.currency)
-    query: Condition = ["SELECT min(", *currency, "), min(", *payee, ")", *sealed.rows, " GROUP BY "]
-    found = sealed.ask([*query, *sealed.exact(currency), f" LIMIT {TOTALS + 1}"])
-    for code, first in found:
+    currency = sealed.as_text(sealed.currency)
+    query: Sql = ["SELECT min(", *currency, "), min(", *sealed.as_text(sealed.payee), ")", *sealed.from_rows]
+    currencies = sealed.execute([*query, " GROUP BY ", *sealed.exact(currency), f" LIMIT {TOTALS_MAX + 1}"])
+    for code, first_payee in currencies:
         if not _CURRENCY.fullmatch(code or ""):
-            return say.CURRENCY_UNUSABLE(repr((code or "")[:60]), first)
-        if first is not None and not _PAYEE.fullmatch(first):
-            return describe_fault(first, 1, None)
-    return say.CURRENCIES_MANY(TOTALS) if len(found) > TOTALS else None
+            return say.CURRENCY_UNUSABLE(_excerpt(code or ""), first_payee)
+        # An empty payee sorts first. The later checks would miss it, because its key still has the currency.
+        if first_payee is not None and not _PAYEE.fullmatch(first_payee):
+            return fault_of_payment(first_payee, None)
+    return say.CURRENCIES_MANY(TOTALS_MAX) if len(currencies) > TOTALS_MAX else None
 
 
-def _find_lost_digits(sealed: Sealed) -> str | None:
+def _find_lost_digits(sealed: SealedRows) -> str | None:
     """MySQL writes six digits of a FLOAT. That is right for 12.34, but makes 1234570 of 1234567."""
-    if Formula(sealed.columns["amount"]).names.isdisjoint(sealed.read_float_columns()):
+    if AmountFormula(sealed.columns.amount).names.isdisjoint(sealed.read_float_columns()):
         return None
-    query: Condition = ["SELECT CAST(sealed_value AS DECIMAL(65, 2)), sealed_payee, sealed_amount FROM ("]
-    for value, payee, text in sealed.ask([*query, *sealed.listing_with_values(), ") sealed", _HAS_LOST_DIGITS]):
-        return say.AMOUNT_ROUNDED(value, payee, text)
+    select = "SELECT CAST(sealed_value AS DECIMAL(65, 2)), sealed_payee, sealed_amount"
+    rounded = sealed.execute([select, " FROM (", *sealed.listing_with_values(), ") sealed", _HAS_LOST_DIGITS])
+    if not rounded:
+        return None
+    value, payee, text = rounded[0]
+    return say.AMOUNT_ROUNDED(value, payee, text)
+
+
+def _find_faulty_payment(sealed: SealedRows) -> str | None:
+    """Each payee of the rows must be in the list exactly once, and with an amount."""
+    payees: Sql = ["SELECT sealed.*, 1 AS listed FROM (", *sealed.listing, ") sealed"]
+    lists_every_row = isinstance(sealed.payee, Name) and isinstance(sealed.amount, Name)
+    if not lists_every_row:
+        payees += [" UNION ALL SELECT min(", *sealed.key, "), NULL, 0", *sealed.from_rows]
+        payees += [" GROUP BY ", *sealed.exact(sealed.key)]
+    select = "SELECT min(sealed_payee), sum(listed), min(sealed_amount)"
+    faulty = sealed.execute([select, " FROM (", *payees, ") payees", *_group_by_payee(sealed), _IS_FAULTY])
+    if not faulty:
+        return None
+    payee, times_listed, amount = faulty[0]
+    return fault_of_payment(payee, amount, int(times_listed))
+
+
+def _find_row_without_amount(sealed: SealedRows, formula: AmountFormula, columns: dict[str, Name]) -> str | None:
+    """An aggregate skips a NULL. So a row needs every term that has no default, or any term if all have a default."""
+    if not formula.terms:
+        return None
+    if required := [term for term in formula.terms if not term.is_optional]:
+        lacks_amount = joined(" OR ", [_lacks_term(term, columns) for term in required])
+    else:
+        lacks_amount = joined(" AND ", [_lacks_term(term, columns) for term in formula.terms])
+    query: Sql = ["SELECT ", *sealed.as_text(sealed.payee), *sealed.from_rows, " AND (", *lacks_amount, ") LIMIT 1"]
+    payees = sealed.execute(query)
+    return say.TERM_MISSING(payees[0][0]) if payees else None
+
+
+def _lacks_term(term: Term, columns: dict[str, Name]) -> Sql:
+    """A term with a condition may be NULL on purpose, so it is missing only if one of its columns is NULL too."""
+    formula = AmountFormula(term.sql)
+    if not formula.has_condition:
+        return [f"(({term.sql}) IS NULL)"]
+    has_null_column: Sql = ["1 = 0"]
+    for name in sorted(formula.names & columns.keys()):
+        has_null_column += [" OR ", columns[name], " IS NULL"]
+    return [f"(({term.sql}) IS NULL AND (", *has_null_column, "))"]
+
+
+def _find_ambiguous_column(sealed: SealedRows, formula: AmountFormula, columns: dict[str, Name]) -> str | None:
+    """MariaDB, SQLite and a lenient MySQL take a column outside of the aggregates from any of the payee's rows."""
+    for name in sorted(formula.bare_names & columns.keys()):
+        if difference := _find_difference(sealed, sealed.as_text(columns[name])):
+            payee, lowest, highest = difference
+            return say.COLUMN_BARE(_excerpt(lowest), _excerpt(highest), name, payee)
     return None
 
 
-def _find_in_list(sealed: Sealed) -> str | None:
-    """Each payee of the rows must be in the list once. A list of two plain columns is those rows."""
-    both: Condition = ["SELECT sealed.*, 1 AS listed FROM (", *sealed.listing, ") sealed"]
-    if not (isinstance(sealed.payee, Name) and isinstance(sealed.amount, Name)):
-        both += [" UNION ALL SELECT min(", *sealed.key, "), NULL, 0", *sealed.rows]
-        both += [" GROUP BY ", *sealed.exact(sealed.key)]
-    query: Condition = ["SELECT min(sealed_payee), sum(listed), min(sealed_amount) FROM (", *both, ") payees GROUP BY "]
-    found = sealed.ask([*query, *sealed.exact(sealed.text("sealed_payee")), _IS_FAULTY])
-    return next((describe_fault(payee, int(count), amount) for payee, count, amount in found), None)
-
-
-def _find_missing(sealed: Sealed, formula: Formula, read: dict[str, Name]) -> str | None:
-    """An aggregate passes over a NULL. A row needs each term that has no default, or else one of those that have."""
-    required = [term for term in formula.terms if not term.is_optional]
-    lacks: Condition = []
-    for term in required or formula.terms:
-        lacks += [" OR (" if required else " AND (", f"({term.sql}) IS NULL"]
-        if (own := Formula(term.sql)).has_condition:
-            nulls = [(" OR ", read[name], " IS NULL") for name in sorted(own.names & read.keys())]
-            lacks += [" AND (1 = 0", *(piece for null in nulls for piece in null), ")"]
-        lacks.append(")")
-    query: Condition = ["SELECT ", *sealed.text(sealed.payee), *sealed.rows, " AND ((", *lacks[1:], ") LIMIT 1"]
-    for (payee,) in sealed.ask(query) if lacks else ():
-        return say.TERM_MISSING(payee)
-    return None
-
-
-def _find_bare(sealed: Sealed, formula: Formula, read: dict[str, Name]) -> str | None:
-    """MariaDB, SQLite and a lenient MySQL take such a column from any row of the group."""
-    for name in sorted(formula.bare_names & read.keys()):
-        for payee, lowest, highest in _find_difference(sealed, sealed.text(read[name])):
-            return say.COLUMN_BARE(repr(lowest[:60]), repr(highest[:60]), name, payee)
-    return None
-
-
-def _find_mixed(sealed: Sealed, formula: Formula) -> str | None:
-    """An amount that names the currency's column has dealt with it."""
-    for column in sealed.columns["also"]:
-        names, value = Formula(column).names, ["upper(trim(", *sealed.text(expression_of(column)), "))"]
+def _find_mixed_currencies(sealed: SealedRows, formula: AmountFormula) -> str | None:
+    """Finds a payee with several currencies in a column of `also`. Its name or its values show that it has those."""
+    for column in sealed.columns.also:
+        names = AmountFormula(column).names
         if names <= formula.names:
-            continue
-        is_named = any(map(_CURRENCY_COLUMN.fullmatch, names))
-        for payee, lowest, highest in _find_difference(sealed, value, only_currencies=not is_named):
-            return say.CURRENCIES_MIXED(repr(lowest[:60]), repr(highest[:60]), payee, column)
+            continue  # An amount that reads the currency has dealt with it.
+        value: Sql = ["upper(trim(", *sealed.as_text(expression_of(column)), "))"]
+        has_currency_name = any(_CURRENCY_COLUMN.fullmatch(name) for name in names)
+        if difference := _find_difference(sealed, value, only_currency_codes=not has_currency_name):
+            payee, lowest, highest = difference
+            return say.CURRENCIES_MIXED(_excerpt(lowest), _excerpt(highest), payee, column)
     return None
 
 
-def _find_difference(sealed: Sealed, value: Condition, only_currencies: bool = False) -> list[list[str]]:
-    """At most one payee whose rows differ in the value, with two of the values."""
-    among = f" WHERE sealed_value IN ({_list(CURRENCIES + WORDS)})" * only_currencies
-    is_sure = f" AND count(CASE WHEN sealed_value NOT IN ({_list(WORDS)}) THEN 1 END) > 0" * only_currencies
-    query: Condition = ["SELECT min(sealed_payee), min(sealed_value), max(sealed_value) FROM (SELECT "]
-    query += [*sealed.key, " AS sealed_payee, COALESCE(", *value, ", 'NULL') AS sealed_value"]
-    query += [*sealed.rows, f") sealed{among} GROUP BY ", *sealed.exact(sealed.text("sealed_payee"))]
-    return sealed.ask([*query, f" HAVING min(sealed_value) <> max(sealed_value){is_sure} LIMIT 1"])
+def _find_difference(sealed: SealedRows, value: Sql, only_currency_codes: bool = False) -> list[str] | None:
+    """Returns a payee whose rows differ in the value, followed by the lowest and the highest of those values."""
+    where = ""
+    having = " HAVING min(sealed_value) <> max(sealed_value)"
+    if only_currency_codes:
+        where = f" WHERE sealed_value IN ({_literals(CURRENCIES + WORDS)})"
+        having += f" AND count(CASE WHEN sealed_value NOT IN ({_literals(WORDS)}) THEN 1 END) > 0"
+    values: Sql = ["SELECT ", *sealed.key, " AS sealed_payee, COALESCE(", *value, ", 'NULL') AS sealed_value"]
+    query: Sql = ["SELECT min(sealed_payee), min(sealed_value), max(sealed_value)"]
+    query += [" FROM (", *values, *sealed.from_rows, ") sealed", where, *_group_by_payee(sealed), having, " LIMIT 1"]
+    differences = sealed.execute(query)
+    return differences[0] if differences else None
 
 
-def _list(codes: list[str]) -> str:
+def _group_by_payee(sealed: SealedRows) -> Sql:
+    return [" GROUP BY ", *sealed.exact(sealed.as_text("sealed_payee"))]
+
+
+def _literals(codes: list[str]) -> str:
     return ", ".join(f"'{code}'" for code in codes)
+
+
+def _excerpt(value: str) -> str:
+    return repr(value[:60])

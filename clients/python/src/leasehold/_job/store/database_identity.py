@@ -1,4 +1,4 @@
-"""Which database a job is in. A dump that is restored over it has the same place, and a copy has another."""
+"""Tells a job's database from a copy of it. A restored dump keeps the identity, which commands call `place`."""
 
 from ... import _say as say
 from ..._db import sql
@@ -15,9 +15,9 @@ _QUERIES: dict[str | None, str] = {
 
 
 def find(transactions: Transactions) -> str | None:
-    """None if the server cannot tell."""
+    """Returns the database's identity, or None if the server cannot tell."""
     try:
-        with transactions.begin() as (_, driver, _):
+        with transactions.on_driver() as driver:
             query = _QUERIES.get(sql.dialect(driver))
             return str(sql.text_of(sql.rows(driver, query)[0][0])) if query else None
     except Exception as error:

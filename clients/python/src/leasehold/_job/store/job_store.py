@@ -1,306 +1,187 @@
-"""What a period has committed, in the table leasehold_job beside the output. docs/reference/job-record.md describes it.
+"""Reads and writes one run's rows in leasehold_job.
 
-Each write names the fence that it expects, so the database refuses an attempt that has a successor.
+Each write of an attempt names the fence that it expects, so the database refuses an attempt that has a successor.
 """
 
-import enum
-import json
-import re
+import dataclasses
 from collections.abc import Iterable
-from typing import Any, NamedTuple
+from typing import Any
 
-from ... import _backend
 from ... import _say as say
 from ..._db import sql
-from ..._errors import LeaseError, LeaseLost, NotCommitted
-from ..._wire import Json, parse_object
-from .part_note import Note
-from ..transactions import Transactions, is_in_test
-
-PERIOD = ""  # the part whose row stands for the whole period
-_COLUMNS = (
-    "run varchar(300), part varchar(160), fence bigint NOT NULL, commits bigint NOT NULL, state varchar(10) NOT NULL, "
-    "last_position text, basis text, fences {}text, own_table bigint, newest_table bigint, PRIMARY KEY (run, part)"
-)
-# Numbers that grow with each table that is created: this table's, the lowest of the application's, and the highest.
-_AGES = (
-    "SELECT MAX(CASE WHEN name = 'leasehold_job' THEN age END) AS own, "
-    "MIN(CASE WHEN LEFT(name, 10) <> 'leasehold_' THEN age END) AS oldest, MAX(age) AS newest FROM ({}) t"
-)
-_TABLES: dict[str | None, str] = {
-    sql.MYSQL: "SELECT table_name AS name, UNIX_TIMESTAMP(create_time) AS age FROM information_schema.tables "
-    "WHERE table_schema = DATABASE() AND table_type = 'BASE TABLE'",
-    sql.POSTGRESQL: "SELECT relname AS name, oid::bigint AS age FROM pg_class WHERE relkind = 'r' "
-    "AND relnamespace = (SELECT relnamespace FROM pg_class WHERE oid = to_regclass('leasehold_job'))",
-}
+from ..._errors import LeaseLost, NotCommitted
+from ..._wire import fields
+from ..transactions import Transactions
+from . import job_table, leftovers, schema
+from .job_row import PERIOD, JobRow, PartState, PeriodState
+from .part_note import PartNote
+from .plan import Plan
 
 
-_OF_JOB = "run LIKE %s ESCAPE '!'"
-
-
-class PeriodState(enum.Enum):
-    WORKING = "working"
-    MUST_START_OVER = "mixed"
-    COMPLETE = "complete"  # and checked, but the coordinator may not know yet
-    FINISHED = "finished"
-    CLOSED = "closed"  # by an operator
-    CALENDAR = "calendar"  # the row of the job itself
-
-
-class PartState(enum.Enum):
-    WORKING = "working"
-    WROTE_ELSEWHERE = "loose"  # its chunks have written only in other transactions
-    COMMITTED_ITSELF = "torn"  # the mark of a chunk whose own code has committed
-    ENDED = "ended"  # but its last chunk could not compare all of the basis
-    COMPARED = "done"  # it has ended, and its last chunk has compared the basis
-
-
-class Row(NamedTuple):
-    commits: int = 0
-    state: PeriodState | PartState = PeriodState.WORKING
-    position: str | None = None
-    """Of a period: its plan."""
-    basis: str | None = None
-    """Of a part: its note."""
-    fences: str | None = None
-    fence: int = 0
-
-    @property
-    def has_ended(self) -> bool:
-        return self.state in (PartState.ENDED, PartState.COMPARED)
-
-    @property
-    def note(self) -> Note:
-        return Note.of(self.basis, self.commits)
-
-    @property
-    def plan(self) -> Json:
-        """Empty if a client without plans has started the period over since it was written."""
-        stored = parse_object(self.position)
-        return stored if self.fences and str(stored.get("since")) == self.fences.partition(",")[0] else {}
-
-
-def create_table(transactions: Transactions, table: str, columns: str, user: str) -> bool:
-    """Returns whether it was missing. {} in `columns` marks a text that may be long. `user` is for the error."""
-
-    def probe() -> None:
-        with transactions.begin() as (_, driver, _):
-            sql.rows(driver, f"SELECT 1 FROM {table} LIMIT 0")
-
-    try:
-        probe()
-        return False
-    except Exception as error:
-        if not is_missing(error):
-            raise
-    statement = cause = ""
-    try:
-        with transactions.begin() as (_, driver, _):
-            sql.rows(driver, statement := _definition(driver, transactions.source, table, columns))
-    except Exception as error:  # another host may have been faster, and MySQL has committed by itself
-        cause = sql.message_of(error).splitlines()[0]
-    try:
-        probe()
-    except Exception as error:
-        raise LeaseError(
-            f"{user} cannot use the table {table}: {cause or sql.message_of(error)}. Run 'leasectl apply', or create "
-            f"the table and grant SELECT, INSERT, UPDATE and DELETE on it: {statement}"
-        ) from error
-    return True
-
-
-def _definition(driver: Any, source: object, table: str, columns: str) -> str:
-    if sql.dialect(driver) != sql.MYSQL:
-        return f"CREATE TABLE IF NOT EXISTS {table} ({columns.format('')})"
-    kind = "TEMPORARY TABLE" if is_in_test(source, driver) else "TABLE"  # any other would commit
-    return f"CREATE {kind} IF NOT EXISTS {table} ({columns.format('medium')}) ENGINE = InnoDB COLLATE = utf8mb4_bin"
-
-
-class Record:
-    """That of one run. A method that takes a driver is part of its open transaction."""
+class JobStore:
+    """A method that takes a driver runs in its open transaction. One that takes `transactions` commits by itself."""
 
     def __init__(self, run: str, fence: int = 0) -> None:
-        self._run, self._fence = run, fence
-        self._table, self._key = _backend.current.job_table, _backend.current.job_prefix + run
+        """`fence` is the attempt's, or 0 for a caller without a lease."""
+        self._run = run
+        self._fence = fence
+        self._table = job_table.name()
+        self._key = job_table.key_of(run)
 
-    def read(self, transactions: Transactions) -> dict[str, Row]:
-        with transactions.begin() as (_, driver, _):
+    # ---- reading ----
+
+    def read(self, transactions: Transactions) -> dict[str, JobRow]:
+        """Returns the period's row under the key PERIOD, and the rows of its parts under theirs."""
+        with transactions.on_driver() as driver:
             return self.read_in(driver)
 
-    def read_in(self, driver: Any) -> dict[str, Row]:
+    def read_in(self, driver: Any) -> dict[str, JobRow]:
         return self._read_where(driver, "run = %s")
 
-    def read_period(self, driver: Any) -> Row | None:
-        return self._read_where(driver, "run = %s AND part = ''").get(PERIOD)
+    def read_period(self, transactions: Transactions) -> JobRow:
+        with transactions.on_driver() as driver:
+            return self.read_period_in(driver)
 
-    def read_finished(self, driver: Any) -> dict[str, Row]:
-        """For a job's own record: the fence and the basis of each finished period."""
-        query = f"SELECT run, basis, fence FROM {self._table} WHERE part = '' AND state = 'finished' AND {_OF_JOB}"
-        return {
-            run.removeprefix(f"{self._key}/"): Row(state=PeriodState.FINISHED, basis=basis, fence=fence)
-            for run, basis, fence in sql.texts(driver, query, self._pattern)
-        }
+    def read_period_in(self, driver: Any) -> JobRow:
+        """Returns the period's row, or an empty one if it has none."""
+        return self._read_where(driver, "run = %s AND part = ''").get(PERIOD, JobRow())
 
-    def _read_where(self, driver: Any, condition: str) -> dict[str, Row]:
-        query = f"SELECT part, commits, state, last_position, basis, fences, fence FROM {self._table} WHERE {condition}"
-        return {
-            part: Row(commits, (PartState if part else PeriodState)(state), *rest)
-            for part, commits, state, *rest in sql.texts(driver, query, self._key)
-        }
-
-    def read_states(self, transactions: Transactions) -> dict[str, PeriodState]:
-        """For a job's own record: the state of each of its periods."""
-        with transactions.begin() as (_, driver, _):
-            found = sql.texts(
-                driver, f"SELECT run, state FROM {self._table} WHERE part = '' AND {_OF_JOB}", self._pattern
-            )
-        prefix = f"{self._key}/"  # SQLite's LIKE ignores case
-        return {run.removeprefix(prefix): PeriodState(state) for run, state in found if run.startswith(prefix)}
-
-    def has_attempts(self, transactions: Transactions) -> bool:
-        """For a job's own record: whether any of its periods has been written under a fence."""
-        query = f"SELECT 1 FROM {self._table} WHERE part = '' AND fence > 0 AND {_OF_JOB} LIMIT 1"
-        with transactions.begin() as (_, driver, _):
-            return bool(sql.texts(driver, query, self._pattern))
-
-    def read_calendars(self, transactions: Transactions) -> dict[str, str | None]:
-        """For the record without a run: the row of each job that has a calendar, by KIND/JOB."""
-        query = f"SELECT run, last_position FROM {self._table} WHERE part = '' AND state = 'calendar'"
-        if self.read_or_create(transactions) is None:
-            return {}
-        with transactions.begin() as (_, driver, _):
-            found = sql.texts(driver, query)
-        return {run.removeprefix(self._key): text for run, text in found if run.startswith(self._key)}
-
-    def read_highest_fence(self, transactions: Transactions) -> int:
-        """Of all runs."""
-        with transactions.begin() as (_, driver, _):
-            return int(sql.rows(driver, f"SELECT MAX(fence) FROM {self._table}")[0][0] or 0)
-
-    def read_or_create(self, transactions: Transactions) -> dict[str, Row] | None:
-        """None if the table did not exist."""
+    def read_or_create(self, transactions: Transactions) -> dict[str, JobRow] | None:
+        """Like `read`, but creates the table if it is missing, and then returns None."""
         try:
             return self.read(transactions)
         except Exception as error:
-            if not is_missing(error):
+            if not schema.is_missing(error):
                 raise
-        create_table(transactions, self._table, _COLUMNS, self._run)
-        return self.read(transactions) or None
+        schema.create_table(transactions, self._table, schema.JOB_COLUMNS, self._run)
+        return self.read(transactions) or None  # Another host may have begun the period meanwhile.
 
-    def find_leftovers(self, transactions: Transactions, of_periods: bool = False) -> list[str]:
-        """A dump that is older than this table replaces all the others, and leaves this one ahead of the output.
+    # ---- an attempt's writes to the period ----
 
-        Returns this run if that has happened to it, or for a job's own record the names of such periods.
-        """
-        with transactions.begin() as (_, driver, _):
-            if not (tables := _TABLES.get(sql.dialect(driver))):
-                return []
-            query = (
-                f"SELECT run FROM {self._table}, ({_AGES.format(tables)}) a WHERE part = '' AND own_table = a.own "
-                f"AND newest_table < a.oldest AND {_OF_JOB if of_periods else 'run = %s'}"
-            )
-            found = sql.texts(driver, query, self._pattern if of_periods else self._key)
-        return [run.removeprefix(f"{self._key}/") for (run,) in found]
-
-    def take_over(self, transactions: Transactions) -> dict[str, Row]:
-        """Afterwards no earlier attempt can commit a chunk. It waits for those that are committing one."""
-        claim = f"UPDATE {self._table} SET fence = %s WHERE run = %s AND part = %s AND fence < %s"
+    def take_over(self, transactions: Transactions) -> dict[str, JobRow]:
+        """Gives all rows this attempt's fence, and returns them. Afterwards no earlier attempt can commit a chunk."""
         is_new = PERIOD not in self.read(transactions)
-        with transactions.begin() as (_, driver, _):
+        with transactions.on_driver() as driver:
             if is_new:
                 self._insert(driver, PERIOD)
-            else:
-                self._require(sql.change(driver, claim, self._fence, self._key, PERIOD, self._fence))
-            self._note_tables(driver)
+            elif not self._claim(driver, PERIOD):
+                raise self._taken_over()
+            leftovers.note_table_ages(driver, self._run)
         parts = self.read(transactions).keys() - {PERIOD}
-        with transactions.begin() as (_, driver, _):
-            for part in sorted(parts):  # by key, because a range would wait for a paused holder's open chunk
-                sql.change(driver, claim, self._fence, self._key, part, self._fence)
+        with transactions.on_driver() as driver:
+            # An update of the whole range would wait for the marker row of a paused holder's open chunk.
+            for part in sorted(parts):
+                self._claim(driver, part)
         rows = self.read(transactions)
-        self._require(PERIOD in rows and all(row.fence == self._fence for row in rows.values()))
+        if PERIOD not in rows or any(row.fence != self._fence for row in rows.values()):
+            raise self._taken_over()
         return rows
 
     def update_period(
-        self, driver: Any, state: PeriodState | None = None, plan: Json | None = None, **more: str
+        self,
+        driver: Any,
+        state: PeriodState | None = None,
+        plan: Plan | None = None,
+        *,
+        basis: str | None = None,
+        fences: str | None = None,
     ) -> None:
-        values = {"state": state and state.value, "last_position": plan and json.dumps(plan, ensure_ascii=False)}
-        self._update(driver, PERIOD, {column: value for column, value in values.items() if value} | more, "")
-
-    def mix(self, driver: Any, is_outdated: bool) -> None:
-        """`is_outdated`: only a change of the basis is the cause, which an operator may accept."""
-        row = self.read_period(driver) if is_outdated else None
-        plan = (
-            row.plan | {"outdated": True} if row and row.plan and row.state is not PeriodState.MUST_START_OVER else None
+        """Writes the values that are given. Raises LeaseLost if the attempt has a successor."""
+        values = fields(
+            state=state.value if state else None,
+            last_position=plan.to_text() if plan else None,
+            basis=basis,
+            fences=fences,
         )
+        self._update(driver, PERIOD, values)
+
+    def touch_period(self, driver: Any) -> None:
+        """Locks the period's row and counts a commit in it. Raises LeaseLost if the attempt has a successor."""
+        self.update_period(driver)
+
+    def mark_to_start_over(self, driver: Any, *, is_outdated: bool = False) -> None:
+        """`is_outdated` says that a changed basis is the only cause. An operator may then accept the output instead."""
+        plan = None
+        if is_outdated:
+            row = self.read_period_in(driver)
+            if row.plan.exists and row.state is not PeriodState.MUST_START_OVER:
+                plan = dataclasses.replace(row.plan, is_outdated=True)
         self.update_period(driver, PeriodState.MUST_START_OVER, plan)
 
-    def replace(self, transactions: Transactions, last: Row | None, state: PeriodState, text: str | None) -> None:
-        """Writes the period's row without a lease, unless another has changed it since it was `last`."""
-        update = (
-            f"UPDATE {self._table} SET commits = commits + 1, state = %s, last_position = %s "
-            "WHERE run = %s AND part = '' AND commits = %s AND fence = %s"
-        )
-        try:
-            with transactions.begin() as (_, driver, _):
-                if last is None:
-                    self._insert(driver, PERIOD)
-                sql.change(
-                    driver, update, state.value, text, self._key, *((last.commits, last.fence) if last else (0, 0))
-                )
-        except Exception:
-            if last is not None or PERIOD not in self.read(transactions):
-                raise
-
-    def mark(self, transactions: Transactions, state: PeriodState) -> None:
-        """Without a lease."""
-        last = self.read(transactions).get(PERIOD)
-        self.replace(transactions, last, state, last.position if last else None)
-
-    def add_parts(self, driver: Any, parts: list[str]) -> None:
-        self.update_period(driver)
-        for part in parts:
-            self._insert(driver, part)
-
-    def open_chunk(self, driver: Any, part: str, last: Row) -> None:
-        """Adds a row that `advance` deletes. It remains only if the chunk's own code commits, and then fails."""
-        self._insert(driver, self._mark_of(part, last), 1, PartState.COMMITTED_ITSELF)
-
-    def advance(self, driver: Any, part: str, last: Row, state: PartState, position: str, note: str | None) -> Row:
-        """Refused unless the part is still where the chunk began."""
-        if not self._delete(driver, self._mark_of(part, last)):
-            raise NotCommitted(say.CHUNK_AFTER_ROLLBACK(self._run))
-        values = {"state": state.value, "last_position": position, "basis": note}
-        self._update(driver, part, values, f" AND commits = {last.commits}")
-        return Row(last.commits + 1, state, position, note)
-
-    def annotate(self, driver: Any, part: str, note: str) -> None:
-        """Does nothing if there is a successor."""
-        update = f"UPDATE {self._table} SET basis = %s WHERE run = %s AND part = %s AND fence = %s"
-        sql.change(driver, update, note, self._key, part, self._fence)
-
-    def reset(self, driver: Any, basis: str, plan: Json, parts: Iterable[str]) -> None:
-        plan = plan | {"since": self._fence}
+    def reset(self, driver: Any, basis: str, plan: Plan, parts: Iterable[str]) -> None:
+        """Records that the period's output begins with this attempt, and deletes the rows of the parts."""
+        plan = dataclasses.replace(plan, first_fence=self._fence)
         self.update_period(driver, PeriodState.WORKING, plan, basis=basis, fences=str(self._fence))
         for part in parts:
             self._delete(driver, part)
 
+    # ---- an attempt's writes to the parts ----
+
+    def add_parts(self, driver: Any, parts: list[str]) -> None:
+        self.touch_period(driver)
+        for part in parts:
+            self._insert(driver, part)
+
+    def add_chunk_marker(self, driver: Any, part: str, last: JobRow) -> None:
+        """Adds a row that `advance` deletes. It remains only if the chunk's own code commits, and then fails."""
+        self._insert(driver, self._marker_of(part, last), commits=1, state=PartState.COMMITTED_ITSELF)
+
+    def advance(self, driver: Any, part: str, last: JobRow, following: JobRow) -> None:
+        """Records a chunk. Raises unless the part's row is still `last`, as it was when the chunk began."""
+        if not self._delete(driver, self._marker_of(part, last)):
+            raise NotCommitted(say.CHUNK_AFTER_ROLLBACK(self._run))
+        values = {"state": following.state.value, "last_position": following.position, "basis": following.basis}
+        self._update(driver, part, values, f" AND commits = {last.commits}")
+
+    def write_note(self, driver: Any, part: str, note: PartNote) -> None:
+        """Replaces a part's note, unless the attempt has a successor."""
+        update = f"UPDATE {self._table} SET basis = %s WHERE run = %s AND part = %s AND fence = %s"
+        sql.change(driver, update, note.to_text(), self._key, part, self._fence)
+
+    # ---- writes without a lease ----
+
+    def replace(self, transactions: Transactions, last: JobRow | None, state: PeriodState, text: str | None) -> None:
+        """Writes the period's state and JSON, unless its row has changed since it was `last`. None inserts the row."""
+        update = (
+            f"UPDATE {self._table} SET commits = commits + 1, state = %s, last_position = %s "
+            "WHERE run = %s AND part = '' AND commits = %s AND fence = %s"
+        )
+        expected = last or JobRow()
+        try:
+            with transactions.on_driver() as driver:
+                if last is None:
+                    self._insert(driver, PERIOD)
+                sql.change(driver, update, state.value, text, self._key, expected.commits, expected.fence)
+        except Exception:
+            is_inserted_by_another = last is None and PERIOD in self.read(transactions)
+            if not is_inserted_by_another:
+                raise
+
+    def set_state(self, transactions: Transactions, state: PeriodState) -> None:
+        last = self.read(transactions).get(PERIOD)
+        self.replace(transactions, last, state, last.position if last else None)
+
     def mark_finished(self, transactions: Transactions) -> None:
-        """Under any fence, because the coordinator has finished the run."""
-        with transactions.begin() as (_, driver, _):
-            mark = f"UPDATE {self._table} SET state = 'finished' WHERE run = %s AND part = '' AND state = 'complete'"
-            sql.change(driver, mark, self._key)
+        """Marks a complete period. The fence does not matter, because the coordinator has finished the run."""
+        update = f"UPDATE {self._table} SET state = 'finished' WHERE run = %s AND part = '' AND state = 'complete'"
+        with transactions.on_driver() as driver:
+            sql.change(driver, update, self._key)
 
-    @property
-    def _pattern(self) -> str:
-        return re.sub("[!%_]", r"!\g<0>", self._key) + "/%"
+    # ---- statements ----
 
-    def _note_tables(self, driver: Any) -> None:
-        if tables := _TABLES.get(sql.dialect(driver)):
-            ((own, _, newest),) = sql.rows(driver, _AGES.format(tables))
-            note = f"UPDATE {self._table} SET own_table = %s, newest_table = %s WHERE run = %s AND part = ''"
-            sql.change(driver, note, own, newest, self._key)
+    def _read_where(self, driver: Any, condition: str) -> dict[str, JobRow]:
+        query = f"SELECT part, commits, state, last_position, basis, fences, fence FROM {self._table} WHERE {condition}"
+        rows = {}
+        for part, commits, state_text, position, basis, fences, fence in sql.texts(driver, query, self._key):
+            state = PeriodState(state_text) if part == PERIOD else PartState(state_text)
+            rows[part] = JobRow(commits, state, position=position, basis=basis, fences=fences, fence=fence)
+        return rows
 
-    def _mark_of(self, part: str, last: Row) -> str:
+    def _claim(self, driver: Any, part: str) -> bool:
+        update = f"UPDATE {self._table} SET fence = %s WHERE run = %s AND part = %s AND fence < %s"
+        return sql.change(driver, update, self._fence, self._key, part, self._fence) == 1
+
+    def _marker_of(self, part: str, last: JobRow) -> str:
         return f"{part} @{self._fence}.{last.commits}"
 
     def _insert(self, driver: Any, part: str, commits: int = 0, state: PartState = PartState.WORKING) -> None:
@@ -310,21 +191,11 @@ class Record:
     def _delete(self, driver: Any, part: str) -> int:
         return sql.change(driver, f"DELETE FROM {self._table} WHERE run = %s AND part = %s", self._key, part)
 
-    def _update(self, driver: Any, part: str, values: dict[str, Any], condition: str) -> None:
+    def _update(self, driver: Any, part: str, values: dict[str, Any], condition: str = "") -> None:
         changes = "".join(f", {column} = %s" for column in values)
         update = f"UPDATE {self._table} SET commits = commits + 1{changes} WHERE run = %s AND part = %s AND fence = %s"
-        self._require(sql.change(driver, update + condition, *values.values(), self._key, part, self._fence))
+        if sql.change(driver, update + condition, *values.values(), self._key, part, self._fence) != 1:
+            raise self._taken_over()
 
-    def _require(self, count: int) -> None:
-        if count != 1:
-            raise LeaseLost(say.RECORD_TAKEN_OVER(self._run, self._fence, self._table))
-
-
-def is_missing(error: Exception) -> bool:
-    return (
-        sql.sqlstate(error) in ("42P01", "42501")
-        or sql.number_of(error) in (1142, 1146)
-        or (
-            "no such table" in str(error)  # SQLite has no code for it
-        )
-    )
+    def _taken_over(self) -> LeaseLost:
+        return LeaseLost(say.RECORD_TAKEN_OVER(self._run, self._fence, self._table))

@@ -1,0 +1,112 @@
+"""Counts, seals, checks and totals a period's output in one transaction, and records what that has found."""
+
+from dataclasses import replace
+
+from ... import _say as say
+from ..._link.kafka import log
+from ..._message import Reason
+from ..._wire import reason_of
+from ..checks import doctor, late_changes, paid_marks, readiness
+from ..chunks import Work, call_function, require_boolean
+from ..output.output import Counts
+from ..result import totals_as_text
+from ..rules import period_decision
+from ..rules.period_decision import Action, Cause, Decision, Fact
+from ..sealing.seal_faults import find_fault
+from ..sealing.sealed_rows import SealedRows
+from ..store.job_row import PERIOD, JobRow, PeriodState
+from ..transactions import OpenTransaction
+from .facts import PeriodFacts
+from .held_period import HeldPeriod
+
+
+class CompletionTransaction:
+    def __init__(self, held: HeldPeriod, opened: OpenTransaction) -> None:
+        self._held = held
+        self._opened = opened
+        self._driver = opened.driver
+        rows = held.store.read_in(opened.driver)
+        self._row = rows.get(PERIOD, JobRow())
+        self.facts = PeriodFacts(held.job, rows)
+        self.plan = self._row.plan
+        """The plan with all that has been found so far. It is stored only if the period is complete."""
+
+    def execute(self, input_doubts: list[str]) -> Decision:
+        held = self._held
+        counts = held.output.count(self._driver)
+        earlier = readiness.check_earlier_job(held.job, held.period, self._driver, held.digests.of_earlier_job)
+        self.facts.add_readiness(earlier)
+        self.facts.add_basis(held.digests)
+        self.facts.add_counts(counts)
+        if held.job.seal_columns:
+            self._add_seal()  # It comes before the checks and totals, so that no edit which they have missed is sealed.
+        for name, check in held.job.checks.items():
+            if period_decision.at_end(self.facts).action is Action.FINISH:
+                self._run_check(name, check)
+        decision = period_decision.at_end(self.facts)
+        if decision.action is Action.FINISH:
+            self._add_result(counts)
+            self._add_doubts(input_doubts)
+            # On MySQL, the period is complete only once its pin has been closed.
+            state = None if held.basis.compares_at_close else PeriodState.COMPLETE
+            held.store.update_period(self._driver, state, self.plan)
+        else:
+            self._record_incomplete(decision.cause)
+        return decision
+
+    def _add_seal(self) -> None:
+        """A fault in the sealed list stops only the release, because the rows themselves may be right."""
+        held = self._held
+        sealed = SealedRows(self._driver, held.label, self.plan, held.period)
+        fault = find_fault(sealed)
+        if fault:
+            log.error(say.UNSENDABLE(f"{held.run} cannot be released, because it", fault))
+        self.plan = replace(self.plan, seal=sealed.digest(), is_seal_checked=True, seal_fault=fault)
+
+    def _run_check(self, name: str, check: Work) -> None:
+        label = f"its check {name}".strip()
+        try:
+            if not require_boolean(call_function(check, self._held.chunk_in(self._opened)), "check"):
+                self.facts.add(Fact.REFUTED, f"{label} returned false")
+        except AssertionError as error:
+            self.facts.add(Fact.REFUTED, f"{label} failed: {error}".removesuffix(": "))
+
+    def _add_result(self, counts: Counts) -> None:
+        held, job, plan = self._held, self._held.job, self.plan
+        if counts:
+            plan = replace(plan, row_counts=counts)
+        if digests := late_changes.choose_digests(job, held.period, held.basis.watch_keys(), self._row.basis):
+            plan = replace(plan, watched_digests=digests)
+        if job.totals:
+            plan = replace(plan, totals=totals_as_text(call_function(job.totals, held.chunk_in(self._opened))))
+        plan = replace(plan, doctor_codes=doctor.find_codes(job, held.basis, held.record.note))
+        if job.release:
+            plan = job.release.conclude(held.chunk_in(self._opened), plan)
+        self.plan = plan
+
+    def _add_doubts(self, input_doubts: list[str]) -> None:
+        held, warnings, plan = self._held, self._held.warnings, self.plan
+        if input_doubts:
+            plan = replace(plan, input_doubts=input_doubts)
+        doubts: list[str | Reason] = [*plan.doubts, *plan.input_doubts, *warnings.reported, *warnings.after_finish]
+        if plan.seal:
+            doubts += held.job.redo_check(self._driver, held.label, plan)
+            if lost_marks := paid_marks.describe_loss(self._driver, held.label, plan):
+                plan = replace(plan, lost_marks=lost_marks)
+        if plan.started_over_blind:
+            doubts.append(say.BLIND_START_OVER())
+        if warnings.has_failed_check:
+            doubts.append(say.PROTECTION_UNCHECKED())
+        distinct_doubts = list(dict.fromkeys(map(reason_of, doubts)))
+        self.plan = replace(plan, doubts=distinct_doubts)
+
+    def _record_incomplete(self, cause: Cause | None) -> None:
+        held = self._held
+        if cause is Cause.EMPTY and not held.record.note.has_written:
+            # There is nothing to discard, so the next call simply begins again.
+            held.store.reset(self._driver, self._row.basis or "", self._row.plan, held.record.part_rows)
+        elif cause is Cause.CHECK:
+            # The output stays, because the check itself may be wrong.
+            held.store.touch_period(self._driver)
+        else:
+            held.store.mark_to_start_over(self._driver, is_outdated=cause is Cause.BASIS)

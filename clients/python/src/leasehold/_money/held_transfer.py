@@ -1,0 +1,139 @@
+"""The transfer that an attempt holds: it reads the facts once, and writes the record under the attempt's fence."""
+
+import hashlib
+import time
+import uuid
+from collections.abc import Callable
+from datetime import datetime, timezone
+from decimal import Decimal
+from typing import Any, NamedTuple
+
+from .. import _say as say
+from .._db import outbox
+from .._errors import LeaseError, LeaseLost
+from .._item import Item
+from .._wire import encode
+from . import names, tables
+from .coordinator_record import CoordinatorRecord
+from .states import PAID, PERHAPS_PAID, State
+from .tables import StoredTransfer, TransferTables
+from .transfer import Transfer
+from .transfer_facts import TransferFacts
+from .transfer_row import TransferRow
+
+CLOCK_MARGIN_S = 300  # The bank's clock may be behind ours.
+
+
+class SenderOptions(NamedTuple):
+    """The arguments of a `Sender`, which documents them."""
+
+    send: Callable[[Transfer], Any]
+    find: Callable[[Transfer], Any] | None
+    hold: Callable[[Any, Transfer], str | None] | None
+    record: Callable[[Any, Transfer, str | None], object] | None
+    returned: Callable[[Any, Transfer, str], object] | None
+    keys_last: float | None
+    payee: str | None
+
+
+class PayeeChanged(Exception):
+    """The period was sealed or first paid with another payee's column than the Sender expects."""
+
+
+class HeldTransfer:
+    def __init__(self, driver: Any, item: Item, options: SenderOptions) -> None:
+        """Locks the item's row in the outbox, and reads the transfer. Raises if this Sender must not work on it."""
+        self._item = item
+        self.run, self.key = names.split(item.name)
+        transfers = TransferTables(driver, self.run)
+        is_in_outbox = outbox.current().lock_one(driver, item.kind, item.name)
+        self._plan, self.release_note = transfers.read_plan_and_note()
+        self._seal = self._plan.seal or ""
+        stored = transfers.read(self._seal, self.key)
+        self._has_old_schema = stored.has_old_schema
+        self.stored_row = stored.row
+        """The record as the database has it."""
+        row = stored.row or TransferRow()
+        self._require_usable(stored, row, options)
+
+        currency = names.currency_of(self.key, self._plan)
+        coordinator = CoordinatorRecord.of(item.payload)
+        is_payable = Decimal(stored.due or 0) != 0 and row.state not in PAID
+        self.facts = TransferFacts(
+            due=stored.due,
+            currency=currency,
+            is_in_outbox=is_in_outbox,
+            is_retry=coordinator.is_retry_after(row.fence),
+            has_find=options.find is not None,
+            keys_last=options.keys_last,
+            now=tables.read_clock(driver) if options.keys_last or options.find else None,
+            notices=transfers.read_notices(self.key) if stored.has_notices else (),
+            paid_in_other_currency=self._find_paid_in_other_currency(transfers, currency) if is_payable else None,
+            coordinator=coordinator,
+        )
+
+    def row_to_begin_with(self) -> TransferRow:
+        """Returns the stored record, or a new one, with this attempt's fence."""
+        row = self.stored_row or TransferRow()
+        # leasectl writes a record without a fence, and may not have known the currency.
+        if row.fence == 0 and row.currency is None and "/" in self.key:
+            row = row._replace(currency=self.facts.currency)
+        return row._replace(fence=self._item.fence, generation=self._item.generation)
+
+    def try_write(self, driver: Any, row: TransferRow) -> bool:
+        """Returns False if the record has changed since this attempt last read or wrote it."""
+        transfers = TransferTables(driver, self.run)
+        if not transfers.write(self.key, self.stored_row, row, has_old_schema=self._has_old_schema):
+            return False
+        self.stored_row = row
+        return True
+
+    def enqueue_again(self, driver: Any, *, delay_s: float = 0, is_held: bool = False) -> None:
+        """Puts the transfer's next item into the outbox. While no amount is due, it repeats the present item's."""
+        item = self._item
+        if self.facts.due is None:
+            payload = names.payload_of(item.payload["amount"], item.payload["seal"], item.payload.get("currency"))
+        else:
+            payload = names.payload_of_due(self.facts.due, self._seal, self.facts.currency)
+        if is_held:
+            payload["held"] = True
+        outbox.current().store(driver, item.kind, [item.name], encode(payload).decode(), delay_s)
+
+    def as_argument(self, row: TransferRow) -> Transfer:
+        """Returns what the application's functions get. Every client must derive the same idempotency key."""
+        reference = names.reference_of(self._item.name, row.payment)
+        digest = hashlib.sha256(f"{row.key_number} {reference}".encode()).digest()
+        known_times = filter(None, [row.keyed_at, self.facts.coordinator.sendable_since, time.time()])
+        return Transfer(
+            reference=reference,
+            period=self.run.rpartition("/")[2],
+            payee=names.payee_of(self.key, row.currency),
+            amount=Decimal(row.amount),
+            key=str(uuid.UUID(bytes=digest[:16], version=4)),
+            currency=row.currency,
+            earliest_send=datetime.fromtimestamp(min(known_times) - CLOCK_MARGIN_S, timezone.utc),
+        )
+
+    def _require_usable(self, stored: StoredTransfer, row: TransferRow, options: SenderOptions) -> None:
+        if row.fence > self._item.fence:
+            raise LeaseLost(f"{self._item} has a successor")
+        if stored.has_old_schema and options.keys_last:
+            raise LeaseError(say.RECORD_OUTDATED.reason("keys_last"))
+        may_call_function = row.state is not State.SENT or stored.has_notices
+        if options.payee and may_call_function:
+            self._require_payee_column(options.payee)
+
+    def _require_payee_column(self, expected: str) -> None:
+        sealed_with = self._plan.seal_columns.payee if self._plan.seal_columns else None
+        for column in (sealed_with, self.release_note.payee):
+            if column and not names.is_same_column(column, expected):
+                raise PayeeChanged(say.PAYEE_CHANGED(self.run, column, expected))
+
+    def _find_paid_in_other_currency(self, transfers: TransferTables, currency: str | None) -> str | None:
+        for key in names.keys_in_other_currencies(self.key, currency, self.release_note):
+            other = transfers.read(self._seal, key)
+            if other.row is None or other.row.state not in PAID + PERHAPS_PAID:
+                continue
+            if Decimal(other.row.amount) != Decimal(other.due or 0):
+                return names.describe_amount(other.row.amount, other.row.currency)
+        return None

@@ -1,0 +1,70 @@
+"""What each call of a release does first: it checks the outbox, creates its tables, and reopens redone periods."""
+
+from .. import _say as say
+from .._db import outbox, sql
+from .._errors import LeaseError
+from .._job.checks.basis_digests import digest_of_finished, digests_in
+from .._job.early_failures import EarlyFailureReporter
+from .._job.store import job_table
+from .._job.store.job_row import PeriodState
+from .._job.store.job_store import JobStore
+from .._job.store.schema import create_table
+from .._job.transactions import Transactions
+from . import tables
+
+
+class ReleasePreparation:
+    def __init__(self, label: str, sealed_job: str, transfer_kind: str) -> None:
+        """`label` and `sealed_job` include the kind, as in settlement/royalties."""
+        self._label = label
+        self._sealed_job = sealed_job
+        self._transfer_kind = transfer_kind
+
+    def prepare(self, transactions: Transactions, failures: EarlyFailureReporter) -> None:
+        self._require_outbox(transactions, failures)
+        self._create_tables(transactions)
+        if JobStore(self._label).read_or_create(transactions) is not None:
+            self._reopen_redone_periods(transactions)
+
+    def _require_outbox(self, transactions: Transactions, failures: EarlyFailureReporter) -> None:
+        """A copy of the database has a held outbox. It is refused here, before the coordinator hears of it."""
+        try:
+            with transactions.begin() as opened:
+                outbox.current().lock_sent(opened.connection, self._transfer_kind, [])
+        except Exception as error:
+            if sql.is_denied(error):
+                raise LeaseError(say.OUTBOX_DENIED.reason(self._label, sql.message_of(error))) from error
+            if outbox.is_held(error):
+                failures.end_preparation()
+                raise LeaseError(say.OUTBOX_HELD.reason(self._label, self._transfer_kind)) from error
+            raise
+
+    def _create_tables(self, transactions: Transactions) -> None:
+        """If the login may not create them, one error has all the statements, so that a DBA is asked only once."""
+        refusals = []
+        existing = set[str]()
+        for table, columns in tables.COLUMNS.items():
+            if table == "return" and "transfer" in existing:
+                continue  # The tables may be those of release 0.6.0, which only `leasectl apply` extends.
+            try:
+                if not create_table(transactions, tables.name_of(table), columns, self._label):
+                    existing.add(table)
+            except LeaseError as refusal:
+                refusals.append(refusal)
+        if refusals:
+            raise LeaseError("; ".join(map(str, refusals))) from refusals[0].__cause__
+
+    def _reopen_redone_periods(self, transactions: Transactions) -> None:
+        """Makes a released period owed again if the sealed job has finished it anew."""
+        with transactions.on_driver() as driver:
+            released = job_table.read_finished_periods(driver, self._label)
+            sealed = job_table.read_finished_periods(driver, self._sealed_job)
+        for period in released.keys() & sealed.keys():
+            if digest_of_finished(sealed[period]) in digests_in(released[period].basis):
+                continue
+            store = JobStore(f"{self._label}/{period}")
+            row = store.read_period(transactions)
+            is_unchanged = row.state is PeriodState.FINISHED and row.fence == released[period].fence
+            # A period that the user's own code has sent has no record of its transfers, and would be paid again.
+            if is_unchanged and row.plan.is_release:
+                store.replace(transactions, row, PeriodState.MUST_START_OVER, row.position)
