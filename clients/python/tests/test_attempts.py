@@ -244,3 +244,10 @@ def test_period_that_is_held__is_elsewhere_but_held_rows_are_an_error(payroll):
 def test_exit_status__says_whether_to_try_again():
     statuses = {outcome.name: outcome.exit_status for outcome in leasehold.Outcome}
     assert statuses == {"FINISHED": 0, "ALREADY_FINISHED": 0, "ELSEWHERE": 75, "STOPPED": 69, "NOT_READY": 75}
+
+
+def test_record_without_its_fences__is_not_continued(payroll):
+    payroll.crash_at(2)
+    payroll.edit_record("fences = NULL")
+    with pytest.raises(ValueError, match="invalid"):
+        payroll.settle(pytest.fail)

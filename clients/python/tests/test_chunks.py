@@ -180,3 +180,13 @@ def test_part_without_a_record__does_no_work(payroll):
     with pytest.raises(leasehold.LeaseLost, match="no record of its part 'other'"):
         payroll.settle(reads=[], dispatch=dispatch)
     assert payroll.positions == []
+
+
+def test_engine_with_autocommit__still_rolls_a_failed_chunk_back(payroll, engine):
+    def work(chunk):
+        chunk.connection.exec_driver_sql(INSERT)
+        raise Crash
+
+    with pytest.raises(Crash):
+        payroll.settle(work, database=engine.execution_options(isolation_level="AUTOCOMMIT"))
+    assert payroll.paid() == []

@@ -26,6 +26,7 @@ JOBS = [
     ({"keep": "payout REFERENCES earning.id"}, "invalid keep"),
     ({"keep": "1"}, "invalid keep"),
     ({"output": 7}, "give the period's column"),
+    ({"output": "payout period"}, "name a table and its period column"),
     ({"output": "payout.month"}, "cannot use the output payout.month .* no such column"),
     ({"output": None, "seal": Seal(payee="payee", amount="amount")}, "the job needs output"),
     ({"seal": Seal(payee="payee", amount="payee")}, "different columns"),

@@ -190,3 +190,51 @@ def test_payment_that_a_restore_has_lost__gets_the_coordinators_amount_and_key(r
     released.query("UPDATE leasehold_test_return SET noticed_by = 'restore', sequel = %s", sequel)
     released.kit.lease("transfers", REFERENCE)._remembered = {"payment": 2, "amount": amount, "key_number": 3}
     assert (released.send(), stored(released, "state, amount, key_number, verdict")) == ("", record)
+
+
+@pytest.mark.parametrize("function", ["hold", "find", "send", "record"])
+def test_lost_lease_in_a_function__is_not_recorded_as_its_failure(released, function):
+    def lose(*_):
+        raise leasehold.LeaseLost
+
+    released.send(**{function: lose})
+    assert released.query("SELECT 1 FROM leasehold_test_transfer WHERE failures > 0") == []
+
+
+def test_repeated_notice__enqueues_nothing(released):
+    released.send(lambda _: "r-1")
+    released.notice(REFERENCE, "r-1")
+    released.send()
+    released.notice(REFERENCE, "r-1")
+    assert released.kit.state("transfers", REFERENCE) == "dead"
+
+
+def test_record_that_leasectl_has_written__is_booked_in_the_sealed_currency(payroll):
+    booked = []
+    payroll.seal("ann 70", currency="currency")
+    payroll.release()
+    payroll.send(hold=lambda *_: "unverified")
+    payroll.query("UPDATE leasehold_test_transfer SET state = 'confirmed', fence = 0, currency = NULL")
+    payroll.send(record=lambda _, transfer, __: booked.append((transfer.payee, transfer.currency)))
+    assert booked == [("ann", "KRW")]
+
+
+def test_payee_who_was_paid_in_another_currency__is_not_paid_even_after_a_restore(released):
+    released.send()
+    released.start_over()
+    released.seal("ann 5 currency=USD", currency="currency")
+    released.release()
+    released.send()
+    of_dollars = "SELECT state, detail FROM leasehold_test_transfer WHERE payee = 'ann/USD'"
+    assert released.query(of_dollars) == [["unsent", "70 was sent, and 5 USD is due"]]
+    released.query("UPDATE leasehold_test_transfer SET state = 'begun' WHERE payee = 'ann/USD'")
+    released.kit.retry("transfers", f"{REFERENCE}/USD")
+    for _ in range(2):
+        assert released.send(find=lambda _: None) == "ann=70"
+    assert released.query(of_dollars)[0][0] == "undecided"
+
+
+def test_release__adds_no_table_to_those_of_an_earlier_release(released):
+    released.query("DROP TABLE leasehold_test_return")
+    released.release()
+    assert released.query("SELECT 1 FROM sqlite_master WHERE name = 'leasehold_test_return'") == []

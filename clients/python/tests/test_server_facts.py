@@ -183,3 +183,14 @@ def test_change_before_the_pin_has_closed__starts_over_or_else_is_a_doubt(payrol
     assert payroll.settle(output=None, **options) == "FINISHED"
     has_started_over, has_doubt = payroll.positions.count(0) == 2, "[rows_uncompared]" in doubts_of(payroll)
     assert (has_started_over, has_doubt) == (bool(options), not options)
+
+
+def test_watched_table_that_the_chunks_write__is_named_as_the_likely_cause(payroll, show_locks, monkeypatch):
+    show_locks(writes="payout")
+    monkeypatch.setattr(LocalBasis, "watched_tables", lambda _: {"payout"})
+    for has_changed_watch in (False, True):
+        monkeypatch.setattr(LocalBasis, "has_changed_watch", has_changed_watch)
+        payroll.hooks[0] = lambda: payroll.kit.change_basis(KIND, RUN)
+        with pytest.raises(leasehold.BasisChanged) as refusal:
+            payroll.settle()
+        assert ("The job writes payout too" in str(refusal.value)) == has_changed_watch
