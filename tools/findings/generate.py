@@ -69,6 +69,8 @@ def quote(text: str | None, null: str) -> str:
 def write_python() -> str:
     own = (one for one in read_messages() if one.only != "java")
     lines = "".join(f"{one.name} = Message({quote(one.code, 'None')}, {quote(one.text, '')})\n" for one in own)
+    java_codes = sorted({message.code for message in read_messages() if message.code and message.only == "java"})
+    lines += f"\n# Java may have stored a reason with one of these.\nMessage.codes.update({json.dumps(java_codes)})\n"
     return f'"""{NOTICE}"""\n\nfrom ._message import Message\n\n{lines}'
 
 

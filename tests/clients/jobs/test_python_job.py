@@ -251,7 +251,7 @@ def test_output_in_other_transactions__starts_over_after_a_failure(job, stack, c
             try:
                 return job.pay(chunk)
             finally:
-                chunk._has_lent = False
+                chunk._is_connection_used = False
 
         job.fail_at(position, pay)
         assert "wrote only in other transactions" in caplog.text and job.paid()[0] == position + 10

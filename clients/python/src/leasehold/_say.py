@@ -213,3 +213,6 @@ BULK_RESULT_LOST = Message(None, "the result of a bulk {0}.request was lost; lat
 NAME_INVALID = Message(None, "invalid name {0}: use 1 to {1} bytes of UTF-8 without control characters")
 INPUT_CACHED = Message(None, "a cache keeps the old value beyond its attempt, such as {0} or a field. Read the value anew in each attempt")
 INPUT_UNPROTECTED = Message(None, "{0} is neither guarded nor watched, so the job does not notice the edit. Add its guard's type to reads, or watch it. If it is guarded already, name it in the rehearsal's guarded; if it never changes, in the job's exempt")
+
+# Java may have stored a reason with one of these.
+Message.codes.update(["items_skipped", "outside_chunks", "replay_differs", "step_failed", "writer_repeats"])
