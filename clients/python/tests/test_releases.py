@@ -8,8 +8,9 @@ from payroll import JUNE, KIND, Crash
 
 import leasehold
 from leasehold._db import sql
-from leasehold._job.following import first_of
-from leasehold._job.seal import Sealed
+from leasehold._job.inherited_calendar import choose_first
+from leasehold._job.sealing.sealed_rows import SealedRows
+from leasehold._job.store.calendar_row import CalendarNote
 from rule_tables import rows
 
 TWICE = "ann 10; ann 10; bo 300"
@@ -56,8 +57,9 @@ def test_release__takes_its_jobs_calendar_and_kind_and_leaves_no_period_out_unas
 
 @pytest.mark.parametrize(("given", "record", "first"), rows("followers", 3))
 def test_first_period(given, record, first):
-    own = {"none": None, "old": {"first": "2026-03"}}.get(record, {"first": "2026-03", "terms": {"first": record}})
-    assert (first_of(None if given == "-" else given, own, {"terms": {"first": "2026-01"}}) or "refused") == first
+    old = CalendarNote(first="2026-03")
+    own = {"none": None, "old": old}.get(record, old._replace(terms={"first": record}))
+    assert (choose_first(None if given == "-" else given, own, "2026-01") or "refused") == first
 
 
 def test_approval_that_is_no_function__is_refused(payroll):
@@ -127,7 +129,7 @@ def test_row_without_an_amount__is_found_again_at_the_release(payroll):
 
 def test_list_that_lacks_a_payee__is_not_released(payroll, monkeypatch):
     """Whatever has kept the rows from being grouped."""
-    monkeypatch.setattr(Sealed, "is_aggregate", False)
+    monkeypatch.setattr(SealedRows, "is_aggregate", False)
     payroll.seal(TWICE, "ROUND(SUM(amount))")
     assert "whom its sealed list lacks" in payroll.release() and payroll.send() == ""
 
@@ -155,7 +157,7 @@ def test_unchecked_seal__is_checked_although_its_copy_exists(payroll, monkeypatc
     payroll.seal("ann 130000; ann 100 currency=USD", "SUM(amount)", "currency")
     forget_the_check(payroll)
     with monkeypatch.context() as as_before, pytest.raises(Crash):
-        as_before.setattr("leasehold._money.release.find_fault", lambda _: None)
+        as_before.setattr("leasehold._money.sealed_copy.find_fault", lambda _: None)
         as_before.setattr(leasehold.Outbox, "enqueue_all", crash)
         payroll.release()
     assert "adds up the currencies" in payroll.release() and payroll.send() == ""
@@ -197,3 +199,39 @@ def test_redo__needs_a_new_approval_and_pays_nobody_again(payroll):
     assert payroll.send() == "gone=3 late=40 more=2 new=5 same=1"
     listed = [payroll.kit.lease("transfers", f"{KIND}/pay/{JUNE}/{payee}")._code for payee in ("more", "gone", "same")]
     assert listed == ["differs", "differs", None]
+
+
+@pytest.mark.parametrize(
+    ("earnings", "refusal"), [(TWICE, "has 2 rows for the payee 'ann'"), ("ann many", "no plain decimal number")]
+)
+def test_list_that_cannot_be_sent__is_not_shown_to_an_approver(payroll, earnings, refusal):
+    payroll.seal(earnings)
+    with pytest.raises(leasehold.Unsendable, match=refusal):
+        payroll.client.sealed_list("pay", JUNE)
+    assert refusal in payroll.release() and payroll.ending(f"send/{JUNE}") == ("free", "unsendable")
+
+
+def test_period_without_a_seal__has_no_list(payroll):
+    payroll.settle()
+    with pytest.raises(leasehold.Unsendable, match="finished without a seal"):
+        payroll.client.sealed_list("pay", JUNE)
+
+
+def test_release__publishes_what_it_has_enqueued(payroll):
+    seal = payroll.seal("ann 1; bo 2; cy 0")
+    payroll.release()
+    transfers = {"kind": "transfers", "prefix": f"{KIND}/pay/{JUNE}/", "count": 2, "last": "cy"}
+    result = payroll.kit.lease(KIND, f"send/{JUNE}").result
+    assert result == {"version": 0, "totals": {"amount": "3"}, "transfers": transfers}
+    assert payroll.kit.lease("transfers", f"{KIND}/pay/{JUNE}/bo").payload == {"amount": "2", "seal": seal}
+
+
+def test_redo__enqueues_no_payee_who_is_paid_except_the_last(payroll):
+    payroll.seal("ann 1; bo 2; cy 3")
+    payroll.release()
+    payroll.send()
+    payroll.start_over()
+    payroll.seal("ann 1; bo 20; cy 3")
+    payroll.release()
+    states = [payroll.kit.state("transfers", f"{KIND}/pay/{JUNE}/{payee}") for payee in ("ann", "bo", "cy")]
+    assert states == ["finished", "ready", "ready"]

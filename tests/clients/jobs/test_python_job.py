@@ -108,9 +108,11 @@ def test_changed_basis_without_discard__waits_for_the_operator(place, job):
 
 def test_all_work_committed__finishes_at_one_rate_although_rows_were_edited(place, job, monkeypatch):
     with monkeypatch.context() as patched, pytest.raises(ZeroDivisionError):
-        note = leasehold._job.settlement.Settlement.note
+        note = leasehold._job.period.work.PeriodWork.after_chunk
         patched.setattr(
-            leasehold._job.settlement.Settlement, "note", lambda *more: note(*more) or 1 / (not more[2].has_ended)
+            leasehold._job.period.work.PeriodWork,
+            "after_chunk",
+            lambda *more: note(*more) or 1 / (not more[2].has_ended),
         )
         job()
     job.shop.query("UPDATE contract SET rate = 60")
@@ -121,7 +123,7 @@ def test_all_work_committed__finishes_at_one_rate_although_rows_were_edited(plac
 
 @pytest.mark.parametrize("lost", ["_finish_checked", "mark_finished"])
 def test_crash_around_the_finish__finishes_once(place, job, monkeypatch, lost):
-    owner = leasehold.Run if lost == "_finish_checked" else leasehold._job.record.Record
+    owner = leasehold.Run if lost == "_finish_checked" else leasehold._job.store.job_store.JobStore
     with monkeypatch.context() as patched, pytest.raises(ZeroDivisionError):
         patched.setattr(owner, lost, lambda one, *_: 1 / bool(owner is leasehold.Run and one.release()))
         job()
@@ -249,7 +251,7 @@ def test_output_in_other_transactions__starts_over_after_a_failure(job, stack, c
             try:
                 return job.pay(chunk)
             finally:
-                chunk._has_lent = False
+                chunk._is_connection_used = False
 
         job.fail_at(position, pay)
         assert "wrote only in other transactions" in caplog.text and job.paid()[0] == position + 10

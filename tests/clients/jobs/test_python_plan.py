@@ -119,7 +119,7 @@ def test_nothing_owed__costs_the_same_queries_after_ten_years(job, stack, monkey
         job(period=f"{today.year - 20}-01")  # which creates the table
         job.shop.query(f"INSERT INTO leasehold_job (run, part, fence, commits, state) VALUES {values}")
         job.shop.query("DELETE FROM settled")
-        monkeypatch.setattr(leasehold._job.catch_up, "FREE_S", 3600)
+        monkeypatch.setattr(leasehold._job.calendar_call, "FREE_S", 3600)
         call()
         with monkeypatch.context() as cut_off, leasehold.Client("127.0.0.1:1") as unconnected:
             cut_off.setattr(job, "client", unconnected)
@@ -187,8 +187,8 @@ def test_shared_output__is_told_apart_by_a_condition(job):
 
 @pytest.mark.parametrize("condition", ["true", "contract_id = 17"])
 def test_rows_that_are_gone__start_the_period_over(job, monkeypatch, condition):
-    monkeypatch.setattr(leasehold._job.notes, "LEAST_S", 0)
-    monkeypatch.setattr(leasehold._job.notes, "SHARE", 0)
+    monkeypatch.setattr(leasehold._job.loop.output_monitor, "LEAST_S", 0)
+    monkeypatch.setattr(leasehold._job.loop.output_monitor, "SHARE", 0)
     job.fail_at(20)
     job.shop.query(f"DELETE FROM settled WHERE {condition}")
     assert (job(), job.paid(), job.positions[0]) == (Outcome.FINISHED, ALL_AT_70, 0)
@@ -279,7 +279,7 @@ def test_position_that_cycles__fails_the_period(job):
 
 
 def test_position_that_cycles__is_found_beyond_the_remembered_ones(job, monkeypatch):
-    monkeypatch.setattr(leasehold._job.chunks, "POSITIONS_KEPT", 2)
+    monkeypatch.setattr(leasehold._job.loop.positions, "POSITIONS_KEPT", 2)
     with pytest.raises(leasehold.CheckFailed):
         job(lambda chunk: chunk.position + 1 if chunk.position < 9 else 5)
 
@@ -446,7 +446,7 @@ def test_older_period__is_owed_again(job, cause):
 
 
 def test_late_row__is_reported_once_and_a_current_one_never(job, monkeypatch):
-    monkeypatch.setattr(leasehold._job.catch_up, "FREE_S", 3600)
+    monkeypatch.setattr(leasehold._job.calendar_call, "FREE_S", 3600)
 
     def watch(period):
         return ["SELECT total FROM sales", f"SELECT job FROM audit WHERE job = '{period.name}'"]

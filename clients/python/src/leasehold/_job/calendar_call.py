@@ -1,0 +1,211 @@
+"""A call of a job that has a calendar: it settles the periods that are owed, oldest first."""
+
+import hashlib
+import json
+from typing import NoReturn
+
+from .. import _backend
+from .. import _say as say
+from .._errors import LeaseError, did_not_begin
+from .._link.kafka import log
+from .._link.link import clock
+from .._message import Reason
+from .._wire import Json, fields, millis, reason_of
+from .calendar import Calendar, Period
+from .call import Host, Outcome, PeriodCall
+from .checks import period_boundaries, period_names
+from .checks.late_changes import LateChangeCheck
+from .spec import JobSpec
+from .store import job_table, leftovers
+from .store.calendar_row import CalendarRow, terms_of
+from .store.job_row import PeriodState
+from .store.job_store import JobStore
+from .transactions import Transactions
+
+REMINDER_S = 86400  # The calendar is reported this often, in case the coordinator has lost it.
+# A search for late changes that takes longer than FREE_S is followed by a pause of PAUSE_FACTOR times its length.
+FREE_S, PAUSE_FACTOR = 0.1, 100
+PAUSE_MAX_S = 86400  # A pause that seems longer was noted by a clock that ran ahead.
+_SETTLED = (PeriodState.FINISHED, PeriodState.CLOSED)
+
+
+class CalendarCall:
+    def __init__(self, job: JobSpec, calendar: Calendar, host: Host, transactions: Transactions) -> None:
+        calendar._count_due(_backend.current.now())  # This refuses a first period in the far future.
+        self._job = job
+        self._calendar = calendar
+        self._host = host
+        self._transactions = transactions
+        self._row = CalendarRow(job.label, transactions)
+        self._states = job_table.read_period_states(transactions, job.label)
+        """The state of each recorded period, by its name."""
+        self._just_compared: str | None = None
+        """The period that this call has completed last, and that so needs no search for late changes."""
+
+    def settle(self) -> Outcome:
+        self._refuse_leftovers()
+        self._accept_calendar()
+        has_finished_any = False
+        while owed := self._find_owed():
+            if self._host.stop.is_asked:
+                return Outcome.STOPPED
+            outcome = self._settle_oldest(owed)
+            if outcome is Outcome.NOT_READY:
+                self._search_for_late_changes()
+            if outcome is Outcome.FINISHED:
+                has_finished_any = True
+            elif outcome is not Outcome.ALREADY_FINISHED:
+                return outcome
+        if self._is_worth_reporting(self._next_name(), self._describe_calendar()):
+            self._try_report(self._next_name(), {})
+        self._search_for_late_changes()
+        return Outcome.FINISHED if has_finished_any else Outcome.ALREADY_FINISHED
+
+    def _settle_oldest(self, owed: list[int]) -> Outcome:
+        oldest, *later = owed
+        period = self._calendar._period(oldest)
+        run = self._job.run_of(period.name)
+        misfit = self._check_bounds(period, is_first=oldest == 0)
+        # In a trial, an earlier SQLite file may have settled any period that was due when the present one was new.
+        is_of_trial = oldest < (self._calendar._number(self._row.note.trial_until) or 0)
+        try:
+            outcome = self._call(period, is_table_new=self._row.is_table_new or is_of_trial)
+        finally:
+            if later and self._states.get(period.name) not in _SETTLED:
+                log.info("%s holds up %d later periods", run, len(later))
+        if misfit and outcome is Outcome.FINISHED:
+            log.warning("%s has finished, but %s", run, misfit)
+            self._try_report(period.name, {"code": "changed", "reason": reason_of(misfit)})
+        return outcome
+
+    def _call(self, period: Period, *, is_table_new: bool) -> Outcome:
+        call = PeriodCall(self._job, period, self._host._replace(report=self._report), self._transactions)
+        outcome = call.settle(is_table_new=is_table_new)
+        if call.has_compared:
+            self._just_compared = period.name
+        if call.is_closed:
+            run = self._job.run_of(period.name)
+            log.info("%s was closed by an operator", run)
+            JobStore(run).set_state(self._transactions, PeriodState.CLOSED)
+            self._states[period.name] = PeriodState.CLOSED
+            return Outcome.ALREADY_FINISHED
+        if outcome in (Outcome.FINISHED, Outcome.ALREADY_FINISHED):
+            self._states[period.name] = PeriodState.FINISHED
+        return outcome
+
+    def _find_owed(self) -> list[int]:
+        due = range(self._calendar._count_due(_backend.current.now()))
+        return [number for number in due if self._states.get(self._calendar._name(number)) not in _SETTLED]
+
+    def _numbers_in(self, *states: PeriodState) -> list[int]:
+        """Returns the numbers of the calendar's periods that have one of the states, in order."""
+        numbers = (self._calendar._number(name) for name, state in self._states.items() if state in states)
+        return sorted(number for number in numbers if number is not None and number >= 0)
+
+    def _next_name(self) -> str:
+        """Returns the name of the period that follows the latest settled one."""
+        return self._calendar._name(max(self._numbers_in(*_SETTLED), default=-1) + 1)
+
+    # ---- refusals ----
+
+    def _refuse_leftovers(self) -> None:
+        for name in leftovers.find_periods(self._transactions, self._job.label):
+            number = self._calendar._number(name)
+            if number is not None and number >= 0:
+                self._refuse_period(name, say.RECORD_LEFT_OVER.reason())
+
+    def _accept_calendar(self) -> None:
+        """Checks the calendar against the one that the job has had so far, and stores what is new."""
+        calendar, note = self._calendar, self._row.note
+        # Only the names of the accepted calendar matter, so any zone will do.
+        accepted = Calendar(note.every, first=note.first, zone="UTC") if note.every else None
+        if respelled := period_names.find_respelled(calendar, accepted, self._states):
+            self._refuse(respelled)
+        terms = terms_of(calendar) if self._job.seal_columns or self._job.after else None
+        if not accepted or accepted.every != calendar.every or calendar._first_day < accepted._first_day:
+            self._accept_new_periods(terms)
+        if terms and self._row.note.terms != terms:
+            self._row.update(terms=terms)
+
+    def _accept_new_periods(self, terms: Json | None) -> None:
+        calendar = self._calendar
+        owed_count = len(self._find_owed())
+        if too_many := period_names.find_too_many(calendar, owed_count, self._states):
+            self._refuse(too_many)
+        is_new_job = not (self._row.exists or self._states)
+        is_trial = is_new_job and self._job.deletes_output and self._transactions.is_sqlite
+        trial_until = calendar._name(owed_count) if is_trial else None
+        self._row.update(every=calendar.every, first=calendar.first, trial_until=trial_until, terms=terms)
+
+    def _check_bounds(self, period: Period, *, is_first: bool) -> str | None:
+        """Refuses a gap or an overlap. A calendar may begin anywhere, so that of its first period is only returned."""
+        if period.name in self._states and period_boundaries.have_moved(self._job, period, self._transactions):
+            self._refuse(say.BOUNDS_MOVED.reason())
+        misfit = period_boundaries.find_misfit(self._job, period, self._states, self._transactions)
+        if misfit and not is_first:
+            self._refuse(say.ZONE_CHANGED.reason(misfit, period.name))
+        return misfit
+
+    def _refuse(self, reason: Reason) -> NoReturn:
+        """Refuses the period that the job would settle next."""
+        owed = self._find_owed()
+        self._refuse_period(self._calendar._name(owed[0]) if owed else self._next_name(), reason)
+
+    def _refuse_period(self, name: str, reason: Reason) -> NoReturn:
+        self._try_report(name, {"code": "blocked", "reason": reason_of(reason)})
+        raise did_not_begin(self._job.run_of(name), reason)
+
+    # ---- reports ----
+
+    def _report(self, name: str, data: Json) -> Json:
+        """Each report carries the calendar, from which the coordinator knows what is late when no host calls."""
+        data = data | self._describe_calendar()
+        answer = self._host.report(name, data)
+        if self._is_worth_reporting(name, data):
+            self._row.update(reported=_digest_of(name, data), reported_at=int(_backend.current.now().timestamp()))
+        return answer
+
+    def _try_report(self, name: str, data: Json) -> None:
+        try:
+            self._report(name, data)
+        except LeaseError as error:
+            log.warning(say.REPORT_LOST(self._job.run_of(name), error))
+
+    def _describe_calendar(self) -> Json:
+        return fields(
+            delay_ms=millis(self._calendar.delay.total_seconds()),
+            late_ms=millis(self._calendar.late_after.total_seconds()),
+            every=self._calendar.every,
+            first=self._calendar.first,
+            zone=self._calendar.zone,
+            next=self._next_name(),
+            after=self._job.after,
+        )
+
+    def _is_worth_reporting(self, name: str, data: Json) -> bool:
+        """Whether a report differs from the job's last one, or that one is old."""
+        note = self._row.note
+        age_s = abs(_backend.current.now().timestamp() - note.reported_at)
+        return note.reported != _digest_of(name, data) or age_s >= REMINDER_S
+
+    def _search_for_late_changes(self) -> None:
+        """An error only warns, because the call has done what it owes."""
+        now_s = _backend.current.now().timestamp()
+        began = clock()
+        reads_by_period = callable(self._job.watch) or self._job.after
+        is_pausing = 0 < self._row.note.compare_at - now_s <= PAUSE_MAX_S
+        if is_pausing or not reads_by_period:
+            return
+        recent = self._numbers_in(PeriodState.FINISHED)[-self._calendar._recent :]
+        periods = [period for period in map(self._calendar._period, recent) if period.name != self._just_compared]
+        try:
+            LateChangeCheck(self._job, self._transactions, self._report).compare(periods)
+            spent_s = clock() - began
+            if spent_s > FREE_S:
+                self._row.update(compare_at=int(now_s + min(PAUSE_FACTOR * spent_s, PAUSE_MAX_S)))
+        except Exception as error:
+            log.warning("%s cannot look for late changes: %s", self._job.label, error)
+
+
+def _digest_of(name: str, data: Json) -> str:
+    return hashlib.sha256(json.dumps([name, data], sort_keys=True).encode()).hexdigest()

@@ -1,0 +1,47 @@
+"""The calendar and the kind that a release takes from the job that it follows, through that job's own row."""
+
+from .. import _say as say
+from .._errors import LeaseError
+from .._wire import Json
+from .calendar import Calendar
+from .store import job_table
+from .store.calendar_row import CalendarNote, calendar_of
+from .store.job_store import JobStore
+from .transactions import Transactions
+
+
+def find(
+    transactions: Transactions, *, kind: str | None, release: str, job: str, first: str | None
+) -> tuple[str, Calendar]:
+    """Returns the job's kind, and the release's calendar. `kind` and `first` are the release's options."""
+    is_table_new = JobStore("").read_or_create(transactions) is None
+    texts = {} if is_table_new else job_table.read_calendars(transactions)
+    notes = {label: CalendarNote.parse(text) for label, text in texts.items()}
+    terms_by_kind = dict[str, Json]()
+    for label, note in notes.items():
+        its_kind, _, its_name = label.partition("/")
+        if note.terms and its_name == job and kind in (None, its_kind):
+            terms_by_kind[its_kind] = note.terms
+    if not terms_by_kind:
+        raise LeaseError(say.NO_CALENDAR.reason(release, job))
+    if len(terms_by_kind) > 1:
+        raise LeaseError(say.KIND_AMBIGUOUS.reason(release, " and ".join(sorted(terms_by_kind)), job))
+    kind, terms = terms_by_kind.popitem()
+    own_note = notes.get(f"{kind}/{release}")
+    if first := choose_first(first, own_note, terms["first"]):
+        return kind, calendar_of(terms, first)
+    if own_note and own_note.terms:
+        raise LeaseError(say.FIRST_LATER.reason(job, terms["first"], release, own_note.terms["first"]))
+    raise LeaseError(say.FIRST_UNKNOWN.reason(release))
+
+
+def choose_first(given: str | None, own_note: CalendarNote | None, first_of_job: str) -> str | None:
+    """Returns the release's first period, or None if the user must name it. See tests/clients/rules/followers.txt."""
+    if given is not None:
+        return given
+    if own_note is None:
+        return first_of_job
+    if not own_note.terms:
+        return None
+    own_first: str = own_note.terms["first"]
+    return own_first if own_first <= first_of_job else None
