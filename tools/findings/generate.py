@@ -71,7 +71,7 @@ def write_python() -> str:
     lines = "".join(f"{one.name} = Message({quote(one.code, 'None')}, {quote(one.text, '')})\n" for one in own)
     java_codes = sorted({message.code for message in read_messages() if message.code and message.only == "java"})
     lines += f"\n# Java may have stored a reason with one of these.\nMessage.codes.update({json.dumps(java_codes)})\n"
-    return f'"""{NOTICE}"""\n\nfrom ._message import Message\n\n{lines}'
+    return f'"""{NOTICE}"""\n\nfrom ._reason import Message\n\n{lines}'
 
 
 def write_java() -> str:
@@ -183,7 +183,7 @@ def write_page() -> str:
 
 
 OUTPUTS = {
-    "clients/python/src/leasehold/_say.py": write_python,
+    "clients/python/src/leasehold/_messages.py": write_python,
     "clients/java/client/src/main/java/leasehold/internal/text/Messages.java": write_java,
     "coordinator/report/catalogue.inc": write_c,
     "sql/views/R__catalogue.sql": write_sql,

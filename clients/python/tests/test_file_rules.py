@@ -111,7 +111,7 @@ def test_store(tmp_path, row):
     try:
         check.require("", ["due"], evidence)
     except leasehold.LeaseError as fault:
-        code = leasehold._message.split(str(fault))[1]
+        code = fault.finding
     assert code == expected and [path for path in folder.rglob("*") if path.is_file()] == before
 
 

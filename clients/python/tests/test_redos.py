@@ -7,7 +7,7 @@ from payroll import JUNE, KIND
 
 import leasehold
 from leasehold._db import sql
-from leasehold._message import Reason
+from leasehold._reason import Reason
 from rule_tables import rows
 
 JULY = "2026-07"

@@ -25,7 +25,7 @@ CLANG_TIDY = ("clang-tidy-19", "--quiet", f"--config-file={ROOT}/.clang-tidy", f
 SHALLOW = tuple(f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"))
 RUFF_CONFIG = f"--config={ROOT}/ruff.toml"
 PYTHON_CLIENT = "clients/python/src/leasehold"
-GENERATED = ("_say.py", "Messages.java")  # a line for each message of the catalogue
+GENERATED = ("_messages.py", "Messages.java")  # a line for each message of the catalogue
 LANGUAGES = {
     ".c": "c",
     ".h": "c",

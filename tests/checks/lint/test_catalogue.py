@@ -30,7 +30,7 @@ def python_calls():
                 is_reason = getattr(node.func, "attr", None) == "reason"
                 calls[id(node.func.value if is_reason else node.func)] = len(node.args)
         for node in ast.walk(tree):
-            if isinstance(node, ast.Attribute) and getattr(node.value, "id", None) == "say":
+            if isinstance(node, ast.Attribute) and getattr(node.value, "id", None) == "messages":
                 yield node.attr, calls.get(id(node))
 
 
@@ -50,6 +50,14 @@ def test_client__uses_each_message_with_its_arguments(client, find_calls):
     calls = list(find_calls())
     assert {name for name, _ in calls} == {name for name, one in MESSAGES.items() if one.only in (None, client)}
     assert [name for name, count in calls if count not in (None, MESSAGES[name].holes)] == []
+
+
+def test_python_exception__gets_the_reason_of_a_finding():
+    """Made from the text alone, it would have no `finding`."""
+    source = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "clients/python/src").rglob("*.py"))
+    errors = "|".join(["LeaseError", *re.findall(r"class (\w+)\(LeaseError\)", source)])
+    given_as_text = re.findall(rf"\b(?:{errors})\(\s*messages\.(\w+)\(", source)
+    assert given_as_text and [name for name in given_as_text if MESSAGES[name].code] == []
 
 
 def test_choices__are_all_offered_and_all_known():

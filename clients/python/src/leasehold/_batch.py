@@ -7,7 +7,7 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass, field
 from typing import NoReturn
 
-from . import _say as say
+from . import _messages as messages
 from ._attempt import managed
 from ._attempt.attempt import Attempt, Phase
 from ._db import bridge
@@ -148,7 +148,7 @@ class Batch:
         for position, entry in enumerate(self.items):
             self.check()
             if clock() >= self._lease._stop_at:
-                entry._give_up(say.BUNDLE_UNREACHED(), True)
+                entry._give_up(messages.BUNDLE_UNREACHED(), True)
                 continue
             item = _Bundled(self._lease, entry)
             item._handle(handler)

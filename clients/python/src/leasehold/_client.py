@@ -10,7 +10,7 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Any, cast
 
 from . import _async, _backend, _frameworks
-from . import _say as say
+from . import _messages as messages
 from ._attempt.attempt import Terms
 from ._attempt.unmanaged import OBSERVERS
 from ._basis.basis import RunBasis
@@ -519,7 +519,7 @@ class Client:
             data = fields(items=part, delay_ms=millis(delay), again=again or None)
             result = link.call(kind, "request", link.holder, data, "answered")
             if "original" in result:
-                raise Unanswered(say.BULK_RESULT_LOST(kind))
+                raise Unanswered(messages.BULK_RESULT_LOST(kind))
             refused |= {
                 one["lease"]: one["outcome"] for one in result.get("items", ()) if one["outcome"] != "requested"
             }
@@ -605,7 +605,7 @@ class Client:
             worker = Worker(self._new_link, kind, handler, loop, looks_ahead, **options)
             self._workers.add(worker)
         if deleter and _backend.current.outboxes is None:  # for `leasectl doctor`, and so not in a test kit
-            finding = say.NO_QUARANTINE(kind) if deleter._quarantine is None else None
+            finding = messages.NO_QUARANTINE(kind) if deleter._quarantine is None else None
             worker._link.tell(kind, "report", "deleter", fields(code="deleter", reason=finding))
         return worker
 

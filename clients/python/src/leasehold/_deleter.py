@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator
 from typing import Any
 
 from . import _frameworks
-from . import _say as say
+from . import _messages as messages
 from ._batch import Batch
 from ._db.database import Source, check_source
 from ._files.batch_deletion import BatchDeletion
@@ -98,7 +98,7 @@ class Deleter:
     def erase(self, kind: str, key: str, *, actor: str, reason: str) -> Finding:
         """Deletes this file with its copies and versions now, even if it is in use, and records who asked and why."""
         if not (actor.strip() and reason.strip()):
-            raise ValueError(say.ERASE_NEEDS_ACTOR())
+            raise ValueError(messages.ERASE_NEEDS_ACTOR())
         with self._engine.context(kind) as context:
             return Erasure(context, key).run(actor, reason, self._engine.call_after)
 

@@ -3,8 +3,8 @@
 from datetime import datetime
 from typing import Any
 
-from . import _say as say
-from ._message import Reason
+from . import _messages as messages
+from ._reason import Reason
 from ._wire import Json, parse_time
 
 
@@ -123,14 +123,14 @@ class CheckFailed(LeaseError):
     """A job's result is wrong, so its period has failed until `leasectl retry`."""
 
     reason: str
-    _finding = say.CHECK_FAILED.code
+    _finding = messages.CHECK_FAILED.code
 
     def __init__(self, run: str, reason: str) -> None:
         super().__init__(run, reason)
         self.reason = reason
 
     def __str__(self) -> str:
-        return say.CHECK_FAILED(self.args[0], self.reason)
+        return messages.CHECK_FAILED(self.args[0], self.reason)
 
 
 def did_not_begin(run: str, reason: Reason) -> LeaseError:

@@ -4,7 +4,7 @@ import functools
 import re
 from collections.abc import Iterable
 
-from . import _say as say
+from . import _messages as messages
 from ._db import bridge, outbox, sql
 from ._errors import TooLate
 from ._money import returns
@@ -21,7 +21,7 @@ class Outbox:
 
     def __init__(self, kind: str) -> None:
         if not re.fullmatch("[a-z][a-z0-9_-]{0,31}", kind):
-            raise ValueError(say.KIND_INVALID(repr(kind)))
+            raise ValueError(messages.KIND_INVALID(repr(kind)))
         self.kind = kind
 
     def enqueue(self, connection: sql.Connection, key: str, payload: Json | None = None, *, delay: float = 0) -> None:
@@ -47,9 +47,9 @@ class Outbox:
         _check(connection, [key])
         verdict = outbox.current().remove(connection, self.kind, key)
         if verdict == "too_late":
-            raise TooLate(say.WITHDRAWAL_TOO_LATE(self.kind, key))
+            raise TooLate(messages.WITHDRAWAL_TOO_LATE.reason(self.kind, key))
         if verdict == "none" and not missing_ok:
-            raise TooLate(say.NOTHING_TO_WITHDRAW(self.kind, key))
+            raise TooLate(messages.NOTHING_TO_WITHDRAW.reason(self.kind, key))
         return verdict == "withdrawn"
 
     def reference(self, connection: sql.Connection, key: str) -> bool:
@@ -61,7 +61,7 @@ class Outbox:
         _check(connection, [key])
         (verdict,) = outbox.current().reference(connection, self.kind, [key])
         if verdict == "too_late":
-            raise TooLate(say.TOO_LATE(self.kind, key))
+            raise TooLate(messages.TOO_LATE.reason(self.kind, key))
         return verdict != "none"
 
     def record_return(self, connection: sql.Connection, reference: str | None, receipt: str, reason: str = "") -> None:
@@ -114,5 +114,5 @@ def is_key(key: str) -> bool:
 def _check(connection: sql.Connection, keys: list[str]) -> None:
     for key in keys:
         if check_name(key).startswith("~bundle/"):
-            raise ValueError(say.KEY_RESERVED(repr(key)))
+            raise ValueError(messages.KEY_RESERVED(repr(key)))
     sql.require_transaction(sql.driver_of(connection), "the outbox must share a transaction with the change")

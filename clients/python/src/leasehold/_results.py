@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from confluent_kafka import OFFSET_BEGINNING, KafkaError, KafkaException, Message, TopicPartition
 
-from . import _say as say
+from . import _messages as messages
 from ._errors import LeaseError
 from ._link.kafka import Kafka, count_partitions, find_end, log
 from ._wire import Json
@@ -104,7 +104,7 @@ class Results:
         last, is_mark = self.positions[partition], "lease_mark" in headers
         rebuild = int(headers.get("lease_rebuild", 0))
         if epoch > self._rewound.get(partition, 0) and has_skipped(last, is_mark, epoch, rebuild):
-            log.warning(say.RESULTS_REPLACED(partition))
+            log.warning(messages.RESULTS_REPLACED(partition))
             self._consumer.seek(TopicPartition(str(message.topic()), partition, OFFSET_BEGINNING))
             self.positions[partition], self._rewound[partition] = last._replace(offset=OFFSET_BEGINNING), epoch
             return False

@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from . import _async, _frameworks
-from . import _say as say
+from . import _messages as messages
 from ._attempt import managed
 from ._attempt.attempt import Attempt, Phase, Terms
 from ._attempt.checks import Basis
@@ -134,11 +134,11 @@ class Run(Lease):
             self._announces_once, self._attempt.announce = False, self._announce
         if self._warns_of_once:
             self._warns_of_once = False
-            log.warning(say.ONCE_STARTS_ANEW(self, "Client.settle, or resume=True"))
+            log.warning(messages.ONCE_STARTS_ANEW(self, "Client.settle, or resume=True"))
         is_new = super().once(connection, effect)
         if self._own_effects is not None:
             if not is_new and effect not in self._own_effects:
-                raise LeaseError(say.ONCE_WOULD_SKIP(self, repr(effect)))
+                raise LeaseError(messages.ONCE_WOULD_SKIP(self, repr(effect)))
             self._own_effects.add(effect)
         return is_new
 
@@ -332,7 +332,7 @@ class Run(Lease):
         with self._renewals.link.lock:
             self._renewals.remove(self._attempt)
         if self._would_mix or blocker:
-            reason = reason_of(blocker or say.WOULD_MIX())
+            reason = reason_of(blocker or messages.WOULD_MIX())
             data = {"reason": reason, "code": "blocked" if blocker else "basis_changed"}
             with contextlib.suppress(LeaseError):
                 self._call("fail", data | {"retry": True, "rolled_back": True}, "failed")

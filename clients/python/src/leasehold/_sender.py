@@ -6,7 +6,7 @@ from datetime import timedelta
 from typing import Any
 
 from . import _frameworks
-from . import _say as say
+from . import _messages as messages
 from ._db.database import Source, check_source
 from ._errors import LeaseLost, Rollback
 from ._item import Item
@@ -70,7 +70,7 @@ class Sender:
             raise TypeError("a Sender's send, find, hold, record and returned are functions")
         seconds = keys_last.total_seconds() if isinstance(keys_last, timedelta) else keys_last
         if seconds is not None and not seconds >= KEYS_LAST_MIN_S:
-            raise ValueError(say.KEYS_LAST_SHORT(KEYS_LAST_MIN_S, seconds))
+            raise ValueError(messages.KEYS_LAST_SHORT(KEYS_LAST_MIN_S, seconds))
         column = None if payee is None else sql_of(payee)
         self._options = SenderOptions(
             send=send, find=find, hold=hold, record=record, returned=returned, keys_last=seconds, payee=column
@@ -78,7 +78,7 @@ class Sender:
 
     def __call__(self, item: Item) -> Json | None:
         if not names.is_transfer(item.name):
-            item.fail(say.NO_TRANSFER(), retry=False)
+            item.fail(messages.NO_TRANSFER(), retry=False)
             return None
         with contextlib.closing(Transactions(self._database)) as transactions:
             try:

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable
 
 from . import _async
-from . import _say as say
+from . import _messages as messages
 from ._attempt.attempt import Phase, Terms
 from ._attempt.ledger import Fact
 from ._basis.basis import RunBasis
@@ -47,7 +47,7 @@ def start(
                 grant, granted = _obtain(link, kind, name, data, until, min(terms.ttl / 6, 2), gives_up)
                 if not granted.sent + STALE * terms.ttl < clock() < until:
                     break
-                log.warning(say.GRANT_LATE(kind, name))
+                log.warning(messages.GRANT_LATE(kind, name))
                 link.give_back(grant)
             run = Run(renewals, grant, granted.sent, terms, basis, data)
             attempt = run._attempt
@@ -74,7 +74,7 @@ def start(
         run._abandon(waits=isinstance(error, BasisChanged | Refused), blocker=error if is_blocked else None)
         raise
     if run.basis == "changed":
-        log.warning(say.FINISH_WILL_REPORT(run))
+        log.warning(messages.FINISH_WILL_REPORT(run))
     if run.unguarded:
         log.warning("%s: no guard blocks edits of %s", run, ", ".join(sorted(run.unguarded)))
     return run

@@ -8,8 +8,8 @@ from decimal import Decimal
 from typing import Any, TypeVar
 from uuid import UUID
 
-from . import _say as say
-from ._message import Reason, shorten
+from . import _messages as messages
+from ._reason import Reason, shorten
 
 Json = dict[str, Any]
 T = TypeVar("T")
@@ -71,7 +71,7 @@ def fields(**values: object) -> Json:
 
 def check_name(name: str, limit: int = NAME_BYTES) -> str:
     if _NOT_IN_NAMES.search(name) or not 0 < len(name.encode()) <= limit:
-        raise ValueError(say.NAME_INVALID(repr(name), limit))
+        raise ValueError(messages.NAME_INVALID(repr(name), limit))
     return name
 
 

@@ -13,7 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING, TypedDict
 
 from . import _async, _frameworks
-from . import _say as say
+from . import _messages as messages
 from ._attempt.attempt import Phase, Terms
 from ._attempt.renewals import Renewals
 from ._errors import LeaseError
@@ -282,7 +282,7 @@ class Worker:
                 self._threads.remove(thread)
                 self._hung.add(item)
                 self._add_thread()
-                log.warning(say.HANDLER_HANGS(item, len(self._hung), HUNG_MAX))
+                log.warning(messages.HANDLER_HANGS(item, len(self._hung), HUNG_MAX))
 
     def _report(self, items: list[Item], delay: float = 0) -> None:
         by_verb = defaultdict(list)

@@ -5,7 +5,7 @@ import threading
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db.gate import Pass
 from .._errors import LeaseError
 from .._link.kafka import log
@@ -146,7 +146,7 @@ class Ledger:
             causes = [f"its transaction is still open ({one.name})" for one in self.open]
             causes += [f"{one} did not commit" for one in self._owed if one.resource not in self._given_up]
             if Fact.REFUSED in self.facts:
-                causes.append(say.WRITE_REFUSED())
+                causes.append(messages.WRITE_REFUSED())
             if not self._given_up:
                 causes += [f"its transaction rolled back ({name})" for name in self._discarded]
                 if Fact.RAISED in self.facts and Fact.COMMITTED not in self.facts:

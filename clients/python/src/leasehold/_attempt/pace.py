@@ -1,6 +1,6 @@
 """The share of an attempt's time that goes to comparing its basis before commits."""
 
-from .. import _say as say
+from .. import _messages as messages
 from .._link.kafka import log
 from .._link.link import clock
 
@@ -39,4 +39,4 @@ class Pace:
         is_most = self._compared_s > max(WARN_S, (clock() - self._began) / 2)
         if is_most and has_watches and not (self.is_sparing or self._has_warned):
             self._has_warned = True
-            log.warning(say.WATCHES_SLOW(self._label, "Client.settle, or compare_sparingly=True"))
+            log.warning(messages.WATCHES_SLOW(self._label, "Client.settle, or compare_sparingly=True"))

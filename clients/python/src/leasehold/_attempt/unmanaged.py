@@ -13,7 +13,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import sql
 from .._db.gate import Pass, missing
 from .._link.kafka import log
@@ -125,7 +125,7 @@ class Unmanaged:
                 has_key = any(one.effect is not None and at == xid for one, at in self._xids[login].items())
                 try:
                     if has_key and sql.status(driver) == sql.OPEN and _statuses(login, [xid])[xid] == "in progress":
-                        log.warning(say.GIVEN_UP_AFTER_ONCE(self._label))
+                        log.warning(messages.GIVEN_UP_AFTER_ONCE(self._label))
                         sql.rows(driver, "ROLLBACK AND CHAIN")  # the driver still expects to be in one
                 except sys.modules[login[0]].Error as error:
                     log.warning("could not roll back the transaction of %s: %s", self._label, error)
@@ -133,4 +133,4 @@ class Unmanaged:
     def _warn(self, cause: str) -> None:
         if self._kind not in _warned_kinds:
             _warned_kinds.add(self._kind)
-            log.warning(say.COMMIT_UNKNOWN(self._label, cause, "its transaction(connection)"))
+            log.warning(messages.COMMIT_UNKNOWN(self._label, cause, "its transaction(connection)"))

@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import Any
 
 from .. import _frameworks
-from .. import _say as say
+from .. import _messages as messages
 from .._attempt.attempt import Attempt
 from .._attempt.checks import Basis, Check, Hold, Moment, Route, T, chunk_scope
 from .._db import sql
@@ -74,7 +74,7 @@ class RunBasis(Basis):
     def require_guards(self) -> None:
         if missing := sorted(self._types - self._guarded):
             self.disconnect()
-            raise LeaseError(say.NO_GUARD(missing[0]))
+            raise LeaseError(messages.NO_GUARD(missing[0]))
 
     def sources(self) -> list[tuple[str, str]]:
         rows = self._rows or (self._pin.digest_of_rows() if self._pin and self._guarded else "")
@@ -185,7 +185,7 @@ class RunBasis(Basis):
 
     def confirm_primary(self) -> None:
         if self._pin and self._pin.is_open and self._pin.close(BUSY_S, UNAVAILABLE_S) in ("lost", None):
-            raise NotCommitted(say.PIN_NOT_FOUND(self._attempt))
+            raise NotCommitted(messages.PIN_NOT_FOUND(self._attempt))
 
     def note_renewal(self, is_renewed: bool) -> None:
         if self._pin:

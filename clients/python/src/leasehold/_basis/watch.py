@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import Any, TypeAlias, TypeVar
 
-from .. import _say as say
+from .. import _messages as messages
 from .._attempt.checks import Route
 from .._db import sql, statements
 from .._db.database import Database, Source, impatient
@@ -274,7 +274,7 @@ class Watcher:
         except Exception as error:
             if sql.number_of(error) != 1205 and sql.sqlstate(error) != "55P03":
                 raise
-            raise NotCommitted(say.MIGRATION_FIRST(self)) from error
+            raise NotCommitted(messages.MIGRATION_FIRST(self)) from error
 
     def _digest(self, driver: Any) -> str:
         of_query = fast_digest.of_query if self._is_fast else digest.of_query

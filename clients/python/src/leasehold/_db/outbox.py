@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from .. import _backend
-from .. import _say as say
+from .. import _messages as messages
 from .._errors import LeaseError
 from . import sql, successors
 from .stream import stream
@@ -126,12 +126,12 @@ def is_held(error: Exception) -> bool:
 def _dialect_of(connection: sql.Connection) -> Iterator[str]:
     dialect = sql.dialect(sql.driver_of(connection))
     if dialect is None:
-        raise ValueError(say.OUTBOX_UNSUPPORTED())
+        raise ValueError(messages.OUTBOX_UNSUPPORTED())
     try:
         yield dialect
     except Exception as error:
         if sql.is_missing_routine(error) or sql.sqlstate(error) == "42P01" or sql.number_of(error) == 1146:
-            raise LeaseError(say.NO_OUTBOX()) from error
+            raise LeaseError(messages.NO_OUTBOX.reason()) from error
         raise
 
 

@@ -10,7 +10,7 @@ import unicodedata
 from collections import defaultdict
 from collections.abc import Iterable
 
-from .. import _say as say
+from .. import _messages as messages
 from .._link.kafka import log
 from . import sql
 
@@ -62,7 +62,7 @@ def _write_on_mysql(connection: sql.Connection, kind: str, records: list[tuple[s
     except Exception as error:
         if not sql.is_denied(error):
             raise
-        log.error(say.SUCCESSOR_UNRECORDED(error))
+        log.error(messages.SUCCESSOR_UNRECORDED(error))
 
 
 def _is_mysql(connection: sql.Connection) -> bool:

@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from .. import _say as say
+from .. import _messages as messages
 from .._outbox import is_key
 from .columns import Use
 from .encodings import readings
@@ -72,7 +72,7 @@ class Aliases:
                 keys_by_name[name].append(key)
         for names in pages(sorted(keys_by_name), max(len(keys), KEYS_PER_QUESTION)):
             for name, column in find_used(names, in_use).items():
-                reason = say.NAMED_OTHERWISE(column, self._store._name_of(name)) if column else None
+                reason = messages.NAMED_OTHERWISE(column, self._store._name_of(name)) if column else None
                 used |= {key: reason for key in keys_by_name[name] if not used.get(key)}
         if remaining := [key for key in folded_keys if not used.get(key)]:
             used.update(self._find_in_any_spelling(remaining, all_uses()))
@@ -95,7 +95,7 @@ class Aliases:
                 name = store._name_of(use.value)
                 file = store.canonical_key(use.value) if spelling.may_change(name) else use.value
                 for key in keys_by_alias.get(folded(file), ()):
-                    found[key] = say.NAMED_OTHERWISE(use.column.label, name)
+                    found[key] = messages.NAMED_OTHERWISE(use.column.label, name)
             elif use.type == "text":
                 for name in mentions.find(folded("\n".join(readings(use.value)))):
                     found |= dict.fromkeys(keys_by_name[name], use.column.label)

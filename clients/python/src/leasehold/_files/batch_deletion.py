@@ -13,11 +13,12 @@ from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple, TypeVar
 
 from .. import _backend
-from .. import _say as say
+from .. import _messages as messages
 from .._batch import Batch, Entry
 from .._db import bridge, outbox, sql
 from .._errors import LeaseError
 from .._link.kafka import log
+from .._reason import Reason
 from . import legacy_quarantine, successors, usage
 from .aliases import Aliases
 from .calls import Loop, require_done, result_of, transaction_on_loop
@@ -85,7 +86,7 @@ class BatchDeletion:
             return
         if delay := self._engine.outages.delay_for(self._lease.name, time.monotonic()):
             self._lease.later(delay, fault)
-        raise StoreCheckFailed(fault)  # Dead items raise an alert even if the kind has no brake.
+        raise StoreCheckFailed(Reason.parse(fault))  # Dead items raise an alert even if the kind has no brake.
 
     def _earliest_survey(self) -> float:
         """Without a quarantine, no second check follows. So the survey must have begun after the keys were sent."""
@@ -102,7 +103,7 @@ class BatchDeletion:
         self._sent = set(self._call(connection, self._table.lock_sent, self._kind, sorted(self._keys)))
         self._has_fate_table = self._call(connection, self._table.remembers)
         if self._options.has_quarantine and not self._has_fate_table:
-            raise LeaseError(say.OUTBOX_TOO_OLD())
+            raise LeaseError(messages.OUTBOX_TOO_OLD.reason())
         self._used = self._find_used(connection, sorted(self._sent))
 
     def _find_used(self, connection: sql.Connection, keys: list[str]) -> dict[str, str | None]:
@@ -156,7 +157,7 @@ class BatchDeletion:
             failures_in_a_row += 1
             if failures_in_a_row == FAILURES_IN_A_ROW and may_pause:
                 if delay := self._engine.outages.delay_for(self._lease.name, time.monotonic()):
-                    return _Pause(delay, say.STORE_DOWN(failures_in_a_row, error[:_ERROR_LENGTH_MAX]))
+                    return _Pause(delay, messages.STORE_DOWN(failures_in_a_row, error[:_ERROR_LENGTH_MAX]))
                 may_pause = False
         return None
 
@@ -172,8 +173,8 @@ class BatchDeletion:
         """Returns the outcome under which the key is counted."""
         label = f"{self._kind}/{entry.name}"
         if entry.name not in self._sent:
-            log.error("%s was %s", label, say.NOT_FROM_OUTBOX())
-            entry.fail(say.NOT_FROM_OUTBOX(), retry=False)
+            log.error("%s was %s", label, messages.NOT_FROM_OUTBOX())
+            entry.fail(messages.NOT_FROM_OUTBOX(), retry=False)
             return "unknown"
         try:
             fate = self._keep_or_remove(entry)
@@ -192,7 +193,7 @@ class BatchDeletion:
         """Returns None for a key with a new delay, on which a later item decides."""
         key = entry.name
         if key in self._purges and not self._options.has_quarantine:
-            raise LeaseError(say.QUARANTINE_OFF())
+            raise LeaseError(messages.QUARANTINE_OFF.reason())
         self._adopt_legacy_copy(key)
         if key in self._used:
             return self._keep(key, self._used[key])
@@ -245,7 +246,7 @@ class BatchDeletion:
         try:
             self._engine.call_after(entry.name, self._loop)
         except Exception as error:
-            log.warning(say.AFTER_FAILED(entry.name, repr(error)))
+            log.warning(messages.AFTER_FAILED(entry.name, repr(error)))
             self._fail(entry, error)
 
     def _fail(self, entry: Entry, error: Exception) -> None:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import sql
 from .._db.stream import stream
 from .._errors import LeaseError
@@ -80,7 +80,7 @@ class ColumnReader:
         return text
 
     def _not_text(self) -> LeaseError:
-        return LeaseError(say.COLUMN_UNCHECKED(self._column.label, say.COLUMN_NOT_TEXT()))
+        return LeaseError(messages.COLUMN_UNCHECKED.reason(self._column.label, messages.COLUMN_NOT_TEXT()))
 
 
 def _escaped(text: str) -> str:

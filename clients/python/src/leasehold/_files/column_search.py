@@ -4,7 +4,7 @@ import contextlib
 import time
 from collections.abc import Callable, Iterator
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import sql
 from .._db.stream import stream
 from .catalog import TableColumn, text_columns
@@ -65,7 +65,7 @@ class ColumnSearch:
             self.partly_read.append(column.label)
         if names:
             verb = "holds" if all(map(scan.has_only_whole, names)) else "contains"
-            yield Finding("column", column.label, None, say.COLUMN_FOUND(verb, len(names), min(names)))
+            yield Finding("column", column.label, None, messages.COLUMN_FOUND(verb, len(names), min(names)))
         if scan.obstacle:
             yield Finding("unsearched", column.label, None, scan.obstacle)
 

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Iterator
 from fnmatch import fnmatchcase
 from typing import Literal, NamedTuple
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import sql
 from .._errors import LeaseError
 from . import catalog
@@ -43,7 +43,7 @@ class Column:
     def __init__(self, name: str, *, contains: bool = False, key: Callable[[str], str | None] | None = None) -> None:
         parts = [part.strip('"`') for part in name.split(".")]
         if len(parts) not in (2, 3) or not all(parts):
-            raise ValueError(say.COLUMN_INVALID(repr(name)))
+            raise ValueError(messages.COLUMN_INVALID(repr(name)))
         if contains and key:
             raise ValueError(f"give {name} either contains or key")
         self._name = name
@@ -59,7 +59,7 @@ class Column:
         columns = scope.select(self._name, self._in_all_schemas(connection))
         for column in columns:
             if self._contains and column.category == "scalar" and not column.with_large_object:
-                warn_once(say.COLUMN_NOT_TEXTUAL(column.label))
+                warn_once(messages.COLUMN_NOT_TEXTUAL(column.label))
         return columns
 
     def _readable(self, connection: sql.Connection, scope: Scope) -> list[TableColumn]:
@@ -149,7 +149,7 @@ class Column:
         try:
             return self._key(value) if self._key else value
         except Exception as error:
-            raise LeaseError(say.KEY_FUNCTION_FAILS(self._name, repr(value[:200]), repr(error))) from error
+            raise LeaseError(messages.KEY_FUNCTION_FAILS.reason(self._name, repr(value[:200]), repr(error))) from error
 
 
 class Columns:

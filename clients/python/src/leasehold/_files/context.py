@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import outbox, sql
 from .._errors import LeaseError
 from .aliases import Aliases
@@ -83,4 +83,4 @@ class DeleterContext:
             for key, size, changed in store._readable(folder, on_unreadable):
                 yield key, original_of(key, store._prefix_of(key)), size, changed.timestamp()
         except Exception as error:
-            raise LeaseError(say.STORE_UNLISTED(repr(error))) from error
+            raise LeaseError(messages.STORE_UNLISTED.reason(repr(error))) from error

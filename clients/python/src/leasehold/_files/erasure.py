@@ -3,7 +3,7 @@
 import os
 from collections.abc import Callable
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import outbox
 from .._link.kafka import log
 from .._wire import NAME_BYTES
@@ -35,18 +35,18 @@ class Erasure:
         adopt(self._context, self._keys[0])
         self._follow_links()
         if not (self._is_anywhere() or self._versions() or self._is_repetition()):
-            return self._finding("failed", say.NOTHING_TO_ERASE())
-        detail = say.ERASED_BY(actor, reason)
+            return self._finding("failed", messages.NOTHING_TO_ERASE())
+        detail = messages.ERASED_BY(actor, reason)
         self._record("deleted", detail)
         try:
             self._delete_files()
             self._delete_versions()
         except Exception as error:
-            detail = say.ERASE_FAILED(actor, repr(error))
+            detail = messages.ERASE_FAILED(actor, repr(error))
             self._record("kept", detail)
             return self._finding("failed", detail)
         if self._remaining:
-            detail += "; " + say.COPIES_REMAIN(", ".join(self._remaining))
+            detail += "; " + messages.COPIES_REMAIN(", ".join(self._remaining))
             self._record("deleted", detail)
         return self._finish(detail, after)
 
@@ -57,13 +57,13 @@ class Erasure:
                 after(key)
             used = self._context.find_used(self._keys)
         except Exception as error:
-            return self._finding("failed", detail if self._remaining else say.ERASE_UNFINISHED(repr(error)))
+            return self._finding("failed", detail if self._remaining else messages.ERASE_UNFINISHED(repr(error)))
         if self._remaining:
             return self._finding("failed", detail)
         if used:
-            detail = say.ERASED_IN_USE(used[min(used)] or "your check")
+            detail = messages.ERASED_IN_USE(used[min(used)] or "your check")
         if targets := self._keys[1:]:
-            detail = say.ERASED_TARGETS(detail, ", ".join(targets))
+            detail = messages.ERASED_TARGETS(detail, ", ".join(targets))
         return self._finding("erased", detail)
 
     def _follow_links(self) -> None:
@@ -124,9 +124,9 @@ class Erasure:
 
     def _finding(self, outcome: str, detail: str) -> Finding:
         if self._soft_deleted:
-            detail += f"; {say.COPIES_REMAIN(', '.join(self._soft_deleted))}"
+            detail += f"; {messages.COPIES_REMAIN(', '.join(self._soft_deleted))}"
         if self._listing_error:
-            detail = say.VERSIONS_UNCHECKED(detail, self._listing_error)
+            detail = messages.VERSIONS_UNCHECKED(detail, self._listing_error)
         return Finding(outcome, self._name, None, detail)
 
 

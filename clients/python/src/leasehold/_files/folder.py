@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from datetime import datetime, timezone
 from pathlib import Path
 
-from .. import _say as say
+from .. import _messages as messages
 from .._link.kafka import log
 from .folding import folded_among
 from .quarantine import original_of
@@ -45,7 +45,7 @@ class FolderStore(Store):
         path.write_text("A test of Leasehold's quarantine.")
 
     def objects(self, folder: str) -> Iterator[tuple[str, int, datetime]]:
-        return self._walk(folder, lambda name, error: log.warning("%s: %s", name, say.FOLDER_UNREADABLE(error)))
+        return self._walk(folder, lambda name, error: log.warning("%s: %s", name, messages.FOLDER_UNREADABLE(error)))
 
     def canonical_key(self, name: str) -> str:
         """Resolves dots, doubled slashes and links to folders. A link to a file is an object of its own."""
@@ -172,5 +172,5 @@ class FolderStore(Store):
 
     def _path(self, key: str) -> Path:
         if any(part in ("", ".", "..") for part in key.split("/")):
-            raise ValueError(say.KEY_OUTSIDE(repr(key)))
+            raise ValueError(messages.KEY_OUTSIDE(repr(key)))
         return self._root / key

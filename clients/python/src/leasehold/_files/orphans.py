@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from typing import Literal, NamedTuple
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import outbox
 from .._outbox import Outbox, is_key
 from .aliases import Aliases
@@ -76,14 +76,14 @@ class Orphans:
         originals = self._derived.originals_of(names)
         for name, (key, size, stage) in zip(names, page, strict=True):
             if column := mentioned_by.get(name):
-                detail = say.MENTIONED_BUT_LEAVING(column) if stage == "leaving" else say.MENTIONED_BY(column)
+                detail = messages.MENTIONED_BUT_LEAVING(column) if stage == "leaving" else messages.MENTIONED_BY(column)
                 yield Finding("mentioned", key, size, detail)
             elif stage == "leaving":
                 continue
             elif stage == "restored":
-                yield Finding("orphan", key, size, say.RESTORED_BY_OPERATOR())
+                yield Finding("orphan", key, size, messages.RESTORED_BY_OPERATOR())
             elif name in originals:
-                yield Finding("derived", key, size, say.DERIVED_FROM(originals[name]))
+                yield Finding("derived", key, size, messages.DERIVED_FROM(originals[name]))
             elif stage == "new":
                 yield Finding("orphan", key, size, "newer than the delay")
             else:
@@ -127,7 +127,7 @@ class Orphans:
                 counts[folder] += 1
                 sizes[folder] += candidate.size
         for folder, count in sorted(counts.items()):
-            message = say.FOLDER_OF_UPLOADS if self._has_uploads(folder) else say.FOLDER_OF_OTHERS
+            message = messages.FOLDER_OF_UPLOADS if self._has_uploads(folder) else messages.FOLDER_OF_OTHERS
             yield Finding("folder", folder, sizes[folder], message(count, self._used_by_folder[folder]))
 
     def queue(

@@ -8,7 +8,7 @@ import re
 import secrets
 from typing import NamedTuple
 
-from .. import _say as say
+from .. import _messages as messages
 from .._link.kafka import log
 from .store import HIDDEN, LINKS_MAX, QUARANTINE, Store
 
@@ -63,7 +63,7 @@ class Quarantine:
             log.debug("the store does not say whether it has %s: %r", key, error)
             is_lost = False
         if is_lost:
-            return Fate("kept", say.FILE_LOST(reason or "your check"), is_lost=True)
+            return Fate("kept", messages.FILE_LOST(reason or "your check"), is_lost=True)
         return Fate("kept", reason)
 
     def remove(self, name: str, is_purge: bool) -> Fate:
@@ -108,7 +108,7 @@ class Quarantine:
         if prefix not in self._can_hide:
             self._can_hide[prefix] = place in self._hidden_copies(key) or not self.store.exists(place)
         if not self._can_hide[prefix] and place != guessable:
-            log.warning(say.QUARANTINE_GUESSABLE())
+            log.warning(messages.QUARANTINE_GUESSABLE())
             self.store.move(place, guessable)
             place = guessable
         self.delete([copy for copy in copies if copy != place])

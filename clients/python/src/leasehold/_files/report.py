@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from typing import TypeVar
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import outbox
 from .._errors import LeaseError
 from .._outbox import Outbox
@@ -90,7 +90,7 @@ class Report:
 
     def _read_store(self) -> None:
         def on_unreadable(folder: str, error: Exception) -> None:
-            self._unreadable_folders.append(Finding("unreadable", folder, None, say.FOLDER_UNREADABLE(error)))
+            self._unreadable_folders.append(Finding("unreadable", folder, None, messages.FOLDER_UNREADABLE(error)))
 
         old_until = time.time() - self._delay
         is_static = self._columns._static_files()
@@ -103,7 +103,7 @@ class Report:
             self._unlisted_successors.discard(key)
             is_empty = False
         if is_empty:
-            raise LeaseError(say.STORE_EMPTY())
+            raise LeaseError(messages.STORE_EMPTY.reason())
 
     def _add_use(self, use: Use) -> None:
         if use.type == "key":
@@ -214,7 +214,7 @@ class Report:
 
     def _verdict_on_unused(self, key: str, facts: Facts) -> str:
         if facts.size is None:
-            return say.NOTHING_TO_REMOVE()
+            return messages.NOTHING_TO_REMOVE()
         successors = self._successors.get(key, [])
         suspects = [name for name in successors if name in self._unlisted_successors or self._aliases.is_link(name)]
         if need := find_need(self._context, key, suspects):
@@ -236,13 +236,13 @@ class Report:
         for column, obstacle in self._unchecked.items():
             yield Finding("unchecked", column, None, obstacle)
         for column, count in sorted(self._elsewhere.counts.items()):
-            yield Finding("elsewhere", column, self._elsewhere.sizes[column], say.KEPT_ELSEWHERE(count))
+            yield Finding("elsewhere", column, self._elsewhere.sizes[column], messages.KEPT_ELSEWHERE(count))
         counts = self._totals.counts
         unnamed = counts["orphan"] + counts["mentioned"]
         many = min(_MANY_MISMATCHES, max(2, counts["used"]))
         is_one_percent_missing = counts["missing"] * 100 >= counts["used"]
         if counts["missing"] >= many and unnamed >= many and is_one_percent_missing:
-            yield Finding("doubt", "keys", None, say.KEYS_DIFFER(counts["missing"], unnamed))
+            yield Finding("doubt", "keys", None, messages.KEYS_DIFFER(counts["missing"], unnamed))
 
     def _total_lines(self) -> Iterator[Finding]:
         for name in "used", "queued", "quarantined", "orphan", "derived", "mentioned", "missing":
@@ -252,13 +252,13 @@ class Report:
 
     def _refuse_in_doubt(self) -> None:
         for column, obstacle in self._unchecked.items():
-            raise LeaseError(say.ORPHANS_IN_DOUBT(column, obstacle))
+            raise LeaseError(messages.ORPHANS_IN_DOUBT.reason(column, obstacle))
         for column in self._search.partly_read:
-            raise LeaseError(say.ORPHANS_NAMED(column))
+            raise LeaseError(messages.ORPHANS_NAMED.reason(column))
         used = self._totals.counts["used"]
         missing = self._totals.counts["missing"]
         if used == 0 or missing > used:
-            raise LeaseError(say.STORE_DIFFERS(used, missing))
+            raise LeaseError(messages.STORE_DIFFERS.reason(used, missing))
 
 
 class _Totals:

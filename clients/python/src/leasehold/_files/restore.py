@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import outbox
 from .._errors import TooLate
 from .._outbox import Outbox
@@ -23,7 +23,7 @@ def restore(context: DeleterContext, named: list[str]) -> Iterator[Finding]:
     unreadable: list[Finding] = []
 
     def on_unreadable(folder: str, error: Exception) -> None:
-        unreadable.append(Finding("failed", folder, None, say.FOLDER_UNREADABLE(error)))
+        unreadable.append(Finding("failed", folder, None, messages.FOLDER_UNREADABLE(error)))
 
     keys = (original for _, original, _, _ in context.listing(QUARANTINE, on_unreadable) if original)
     for page in pages(keys, KEYS_IN_MEMORY):
@@ -47,12 +47,12 @@ def _restore_one(context: DeleterContext, name: str, reason: str | None, is_name
             if not copies:
                 return Finding("failed", key, None, "it is not in the quarantine")
             if context.store.exists(key):
-                return Finding("failed", key, None, say.KEY_TAKEN())
+                return Finding("failed", key, None, messages.KEY_TAKEN())
             Outbox(context.kind).reference(connection, key)
             outbox.current().remember(connection, context.kind, [key], "restored", reason)
             context.quarantine.bring_back(key, copies)
     except TooLate:
-        return Finding("failed", key, None, say.RESTORE_BUSY())
+        return Finding("failed", key, None, messages.RESTORE_BUSY())
     except Exception as error:
         return Finding("failed", key, None, repr(error))
     return Finding("restored", key, None, reason or "in use")

@@ -4,7 +4,7 @@ import functools
 from fnmatch import fnmatchcase
 from typing import NamedTuple
 
-from .. import _say as say
+from .. import _messages as messages
 from .._errors import LeaseError
 from .._link.kafka import log
 from .catalog import TableColumn
@@ -25,15 +25,15 @@ class Scope(NamedTuple):
         own = [column for column in found if column.is_own]
         others = [column for column in found if not column.is_own and not self.ignores(column)]
         if not own and not others:
-            raise LeaseError(say.COLUMN_MISSING(name))
+            raise LeaseError(messages.COLUMN_MISSING.reason(name))
         for column in own + others:
             if not column.obstacle:
                 continue
             if column.is_own:
-                raise LeaseError(say.COLUMN_UNCHECKED(column.label, column.obstacle))
+                raise LeaseError(messages.COLUMN_UNCHECKED.reason(column.label, column.obstacle))
             if self.is_strict or not own:
-                raise LeaseError(say.OTHER_COLUMN_UNCHECKED(column.label, column.obstacle))
-            warn_once(say.OTHER_COLUMN_SKIPPED(column.label, column.obstacle))
+                raise LeaseError(messages.OTHER_COLUMN_UNCHECKED.reason(column.label, column.obstacle))
+            warn_once(messages.OTHER_COLUMN_SKIPPED(column.label, column.obstacle))
         return own + others
 
 

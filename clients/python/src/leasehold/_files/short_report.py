@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 
-from .. import _say as say
+from .. import _messages as messages
 from .finding import Finding
 
 _DERIVED_LINES = 10
@@ -16,4 +16,4 @@ def shorten(findings: Iterable[Finding], option_for_all: str) -> Iterator[Findin
         if finding.type != "derived" or derived <= _DERIVED_LINES:
             yield finding
         elif derived == _DERIVED_LINES + 1:
-            yield Finding("omitted", "derived", None, say.DERIVED_OMITTED(option_for_all))
+            yield Finding("omitted", "derived", None, messages.DERIVED_OMITTED(option_for_all))

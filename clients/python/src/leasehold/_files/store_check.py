@@ -6,7 +6,7 @@ import threading
 import time
 from typing import Protocol
 
-from .. import _say as say
+from .. import _messages as messages
 from .._errors import LeaseError
 from .._link.kafka import log
 from .quarantine import Quarantine
@@ -82,10 +82,10 @@ class StoreCheck:
         if found := self._first_stored(used):
             return found
         if used:
-            raise StoreCheckFailed(say.WRONG_STORE(len(used), used[0]))
+            raise StoreCheckFailed(messages.WRONG_STORE.reason(len(used), used[0]))
         # An earlier attempt may have deleted the last file.
         if due_keys and self._store._is_blank(prefix) and not evidence.have_begun(due_keys):
-            raise StoreCheckFailed(say.STORE_BLANK(due_keys[0]))
+            raise StoreCheckFailed(messages.STORE_BLANK.reason(due_keys[0]))
         return None
 
     def _first_stored(self, keys: list[str]) -> str | None:
@@ -112,7 +112,7 @@ class StoreCheck:
         except NotImplementedError:
             return
         except Exception as error:
-            log.warning(say.PROBE_REFUSED(repr(error)))
+            log.warning(messages.PROBE_REFUSED(repr(error)))
             return
         step = "move"
         try:
@@ -128,7 +128,7 @@ class StoreCheck:
         except Exception as error:
             with contextlib.suppress(Exception):
                 self._quarantine.delete(self._quarantine.copies_of(key))
-            raise StoreCheckFailed(say.STORE_UNFIT(step, repr(error))) from error
+            raise StoreCheckFailed(messages.STORE_UNFIT.reason(step, repr(error))) from error
         finally:
             with contextlib.suppress(Exception):
                 self._store.delete(key)

@@ -4,7 +4,7 @@ import posixpath
 import unicodedata
 from typing import NamedTuple
 
-from .. import _say as say
+from .. import _messages as messages
 from .context import DeleterContext
 
 RECHECK = {"leasehold.recheck": True}
@@ -30,7 +30,7 @@ def find_need(context: DeleterContext, key: str, successors: list[str]) -> Need 
             if need := _need_of_stored(context, key, successor):
                 return need
         elif context.find_used([successor]):
-            return Need(say.SUCCESSOR_MISSING(successor), successor) if _has_file(context, key) else None
+            return Need(messages.SUCCESSOR_MISSING(successor), successor) if _has_file(context, key) else None
         else:
             later = set(context.successors([successor]).get(successor, ())) - seen
             seen |= later
@@ -49,8 +49,8 @@ def _need_of_stored(context: DeleterContext, key: str, successor: str) -> Need |
     if not used:
         return None
     if is_alias:
-        return Need(say.NAMED_OTHERWISE(used[successor] or "your check", store._name_of(successor)), None)
-    return Need(say.SUCCESSOR_ALIKE(successor), successor)
+        return Need(messages.NAMED_OTHERWISE(used[successor] or "your check", store._name_of(successor)), None)
+    return Need(messages.SUCCESSOR_ALIKE(successor), successor)
 
 
 def _has_file(context: DeleterContext, name: str) -> bool:

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Callable
 
-from .. import _say as say
+from .. import _messages as messages
 from .encodings import from_url
 
 _URL = re.compile(r"(?:(?:[a-zA-Z][a-zA-Z0-9+.-]*:)?//([^/?#]*))?([^?#]*)")
@@ -23,7 +23,7 @@ class UrlKey:
     def __init__(self, given: list[str]) -> None:
         bases = [(host, f"{path.rstrip('/')}/") for host, path in map(_host_and_path, given)]
         if not all(path.startswith("/") for _, path in bases):
-            raise ValueError(say.URL_BASE_INVALID(", ".join(given)))
+            raise ValueError(messages.URL_BASE_INVALID(", ".join(given)))
         self._bases = sorted(bases, key=lambda base: len(base[1]), reverse=True)  # The longest path wins.
 
     def __call__(self, value: str) -> str | None:

@@ -5,11 +5,11 @@ import json
 from typing import NoReturn
 
 from .. import _backend
-from .. import _say as say
+from .. import _messages as messages
 from .._errors import LeaseError, did_not_begin
 from .._link.kafka import log
 from .._link.link import clock
-from .._message import Reason
+from .._reason import Reason
 from .._wire import Json, fields, millis, reason_of
 from .calendar import Calendar, Period
 from .call import Host, Outcome, PeriodCall
@@ -112,7 +112,7 @@ class CalendarCall:
         for name in leftovers.find_periods(self._transactions, self._job.label):
             number = self._calendar._number(name)
             if number is not None and number >= 0:
-                self._refuse_period(name, say.RECORD_LEFT_OVER.reason())
+                self._refuse_period(name, messages.RECORD_LEFT_OVER.reason())
 
     def _accept_calendar(self) -> None:
         """Checks the calendar against the one that the job has had so far, and stores what is new."""
@@ -140,10 +140,10 @@ class CalendarCall:
     def _check_bounds(self, period: Period, *, is_first: bool) -> str | None:
         """Refuses a gap or an overlap. A calendar may begin anywhere, so that of its first period is only returned."""
         if period.name in self._states and period_boundaries.have_moved(self._job, period, self._transactions):
-            self._refuse(say.BOUNDS_MOVED.reason())
+            self._refuse(messages.BOUNDS_MOVED.reason())
         misfit = period_boundaries.find_misfit(self._job, period, self._states, self._transactions)
         if misfit and not is_first:
-            self._refuse(say.ZONE_CHANGED.reason(misfit, period.name))
+            self._refuse(messages.ZONE_CHANGED.reason(misfit, period.name))
         return misfit
 
     def _refuse(self, reason: Reason) -> NoReturn:
@@ -169,7 +169,7 @@ class CalendarCall:
         try:
             self._report(name, data)
         except LeaseError as error:
-            log.warning(say.REPORT_LOST(self._job.run_of(name), error))
+            log.warning(messages.REPORT_LOST(self._job.run_of(name), error))
 
     def _describe_calendar(self) -> Json:
         return fields(

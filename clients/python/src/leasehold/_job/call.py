@@ -5,10 +5,10 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple, NoReturn
 
-from .. import _say as say
+from .. import _messages as messages
 from .._errors import Final, Held, LeaseError, did_not_begin
 from .._link.kafka import log
-from .._message import Reason
+from .._reason import Reason
 from .._run import Run
 from .._wire import Json, fields, millis, parse_time, reason_of
 from .calendar import Period
@@ -118,7 +118,7 @@ class PeriodCall:
         if not rows:
             self._check_format()
         elif leftovers.is_left_over(self._transactions, self._label):
-            self._refuse(say.RECORD_LEFT_OVER.reason())
+            self._refuse(messages.RECORD_LEFT_OVER.reason())
         row = rows.get(PERIOD, JobRow())
         if row.state is PeriodState.FINISHED:
             return self._logged(Outcome.ALREADY_FINISHED)
@@ -131,7 +131,7 @@ class PeriodCall:
             return self._logged(Outcome.NOT_READY, f": {waiting.reason}")
         except ForeignRows as foreign:
             self._report("foreign", foreign.reason)
-            raise LeaseError(say.FOREIGN_ROWS_REFUSAL.reason(self._label, foreign.reason)) from None
+            raise LeaseError(messages.FOREIGN_ROWS_REFUSAL.reason(self._label, foreign.reason)) from None
         except Blocked as blocked:
             self._refuse(blocked.reason)
         except Closed:
@@ -175,7 +175,7 @@ class PeriodCall:
     def _wait_until_due(self, due_at: float, coordinators_time: str) -> None:
         early_s = due_at - parse_time(coordinators_time).timestamp()
         if early_s > SKEW_S:
-            reason = say.CLOCK_AHEAD.reason(round(early_s))
+            reason = messages.CLOCK_AHEAD.reason(round(early_s))
             log.warning("%s does not begin, because %s", self._label, reason)
             raise Waiting(reason)
         time.sleep(max(0, early_s))
@@ -213,7 +213,7 @@ class PeriodCall:
             self._store.mark_finished(self._transactions)
             return self._logged(Outcome.ALREADY_FINISHED)
         if state != "finished" and not is_trial:
-            raise LeaseError(say.NEEDS_OPERATOR(self._label)) from refusal
+            raise LeaseError(messages.NEEDS_OPERATOR(self._label)) from refusal
         return None
 
     def _start_again(self, start: _PeriodStart, refusal: Final, is_trial: bool) -> Run:
@@ -224,7 +224,7 @@ class PeriodCall:
         if start.database and finished_in != start.database:
             # The lease stays finished. The record keeps the refusal, because the coordinator forgets after 30 days.
             self._store.set_state(self._transactions, PeriodState.MUST_START_OVER)
-            self._refuse(say.FINISHED_IN_COPY.reason(finished_in, start.database))
+            self._refuse(messages.FINISHED_IN_COPY.reason(finished_in, start.database))
         run = start.request(again=True)
         if not is_trial:
             PeriodEnding(self._held(run)).fail_without_record("has finished")
@@ -252,7 +252,7 @@ class PeriodCall:
         try:
             self._report(code, reason)
         except LeaseError as error:
-            log.warning(say.REPORT_LOST(self._label, error))
+            log.warning(messages.REPORT_LOST(self._label, error))
 
     def _report(self, code: str | None = None, reason: str | Reason | None = None) -> Json:
         """A report without a code takes the period's earlier report back."""

@@ -14,7 +14,7 @@ from datetime import datetime
 from typing import Any, Final
 
 from .. import _backend, _frameworks
-from .. import _say as say
+from .. import _messages as messages
 from .._attempt import managed
 from .._attempt.attempt import Attempt
 from .._attempt.checks import Basis, ChunkScope
@@ -276,7 +276,7 @@ class ChunkLoop:
         if self._row.state is PartState.WROTE_ELSEWHERE:
             return PartState.WROTE_ELSEWHERE
         if scope.other_commits > 0 or not self._transactions.sees_writes:
-            log.warning(say.CHUNK_WROTE_APART(self._attempt))
+            log.warning(messages.CHUNK_WROTE_APART(self._attempt))
             return PartState.WROTE_ELSEWHERE
         return PartState.WORKING
 
@@ -290,17 +290,17 @@ class ChunkLoop:
         part, excerpt = self._part, position[:100]
         if self._plan.is_strict:
             self._must_start_over = True
-            raise CheckFailed(f"{part.kind}/{part.name}", say.POSITION_CYCLE(part._key, excerpt))
+            raise CheckFailed(f"{part.kind}/{part.name}", messages.POSITION_CYCLE(part._key, excerpt))
         if note.repetition:
             return note
-        reason = say.POSITION_REPEATS.reason(part._key, excerpt)
+        reason = messages.POSITION_REPEATS.reason(part._key, excerpt)
         log.warning("%s: %s", self._attempt, reason)
         return replace(note, repetition=reason)
 
     def _record_damage(self) -> None:
         """After a chunk has rolled back, records that no attempt may continue the output."""
         if self._has_committed_elsewhere:
-            log.warning(say.CHUNK_TORN(self._attempt))
+            log.warning(messages.CHUNK_TORN(self._attempt))
         try:
             with self._transactions.on_driver() as driver:
                 if self._must_start_over:

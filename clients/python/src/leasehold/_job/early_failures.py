@@ -3,7 +3,7 @@
 import contextlib
 from collections.abc import Callable, Iterator
 
-from .. import _say as say
+from .. import _messages as messages
 from .._errors import LeaseLost
 from .._link.kafka import log
 from .._wire import Json, reason_of
@@ -39,4 +39,4 @@ class EarlyFailureReporter:
                 # A coordinator that was installed anew grants fences that the record refuses. This shows it why.
                 self._tell({"code": "lost", "highest_fence": job_table.read_highest_fence(transactions)})
         except Exception as error:
-            log.warning(say.REPORT_LOST(self._label, error))
+            log.warning(messages.REPORT_LOST(self._label, error))

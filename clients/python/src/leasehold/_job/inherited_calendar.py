@@ -1,6 +1,6 @@
 """The calendar and the kind that a release takes from the job that it follows, through that job's own row."""
 
-from .. import _say as say
+from .. import _messages as messages
 from .._errors import LeaseError
 from .._wire import Json
 from .calendar import Calendar
@@ -23,16 +23,16 @@ def find(
         if note.terms and its_name == job and kind in (None, its_kind):
             terms_by_kind[its_kind] = note.terms
     if not terms_by_kind:
-        raise LeaseError(say.NO_CALENDAR.reason(release, job))
+        raise LeaseError(messages.NO_CALENDAR.reason(release, job))
     if len(terms_by_kind) > 1:
-        raise LeaseError(say.KIND_AMBIGUOUS.reason(release, " and ".join(sorted(terms_by_kind)), job))
+        raise LeaseError(messages.KIND_AMBIGUOUS.reason(release, " and ".join(sorted(terms_by_kind)), job))
     kind, terms = terms_by_kind.popitem()
     own_note = notes.get(f"{kind}/{release}")
     if first := choose_first(first, own_note, terms["first"]):
         return kind, calendar_of(terms, first)
     if own_note and own_note.terms:
-        raise LeaseError(say.FIRST_LATER.reason(job, terms["first"], release, own_note.terms["first"]))
-    raise LeaseError(say.FIRST_UNKNOWN.reason(release))
+        raise LeaseError(messages.FIRST_LATER.reason(job, terms["first"], release, own_note.terms["first"]))
+    raise LeaseError(messages.FIRST_UNKNOWN.reason(release))
 
 
 def choose_first(given: str | None, own_note: CalendarNote | None, first_of_job: str) -> str | None:

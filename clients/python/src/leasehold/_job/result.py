@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from decimal import Decimal
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db.database import Source
 from .._wire import Json, check_name, fields
 from .output.entries import label_of
@@ -39,7 +39,7 @@ class PeriodResult:
     def _of(cls, period: str, plan: Plan) -> "PeriodResult":
         doubts = list(plan.doubts)
         if plan.seal_fault:
-            doubts.append(say.CANNOT_RELEASE(plan.seal_fault))
+            doubts.append(messages.CANNOT_RELEASE(plan.seal_fault))
         return cls(
             period=period,
             seal=plan.seal,

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import KW_ONLY, dataclass
 
-from .. import _say as say
+from .. import _messages as messages
 from .._types import OutputColumn
 from .output.entries import as_list, table_of_columns
 from .output.model_columns import sql_of
@@ -33,9 +33,9 @@ class Seal:
         also = [sql_of(column) for column in as_list(self.also)]
         currency = None if self.currency is None else sql_of(self.currency)
         if not output:
-            raise ValueError(say.SEAL_WITHOUT_OUTPUT())
+            raise ValueError(messages.SEAL_WITHOUT_OUTPUT())
         has_blank = any(not column.strip() for column in (payee, amount, currency, *also) if column is not None)
         if has_blank or payee == amount:
-            raise ValueError(say.SEAL_INVALID())
+            raise ValueError(messages.SEAL_INVALID())
         table = table_of_columns(output, f"{payee} {amount}")
         return SealColumns(table=table, payee=payee, amount=amount, also=also, currency=currency)

@@ -6,7 +6,7 @@ from typing import Any
 
 from .._basis import fast_digest
 from .._db.database import Source
-from .._message import Reason
+from .._reason import Reason
 from .._wire import check_name
 from .calendar import Calendar, Period
 from .chunks import Chunk, Part, Work

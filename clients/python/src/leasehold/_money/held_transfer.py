@@ -8,7 +8,7 @@ from datetime import datetime, timezone
 from decimal import Decimal
 from typing import Any, NamedTuple
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import outbox
 from .._errors import LeaseError, LeaseLost
 from .._item import Item
@@ -118,7 +118,7 @@ class HeldTransfer:
         if row.fence > self._item.fence:
             raise LeaseLost(f"{self._item} has a successor")
         if stored.has_old_schema and options.keys_last:
-            raise LeaseError(say.RECORD_OUTDATED.reason("keys_last"))
+            raise LeaseError(messages.RECORD_OUTDATED.reason("keys_last"))
         may_call_function = row.state is not State.SENT or stored.has_notices
         if options.payee and may_call_function:
             self._require_payee_column(options.payee)
@@ -127,7 +127,7 @@ class HeldTransfer:
         sealed_with = self._plan.seal_columns.payee if self._plan.seal_columns else None
         for column in (sealed_with, self.release_note.payee):
             if column and not names.is_same_column(column, expected):
-                raise PayeeChanged(say.PAYEE_CHANGED(self.run, column, expected))
+                raise PayeeChanged(messages.PAYEE_CHANGED(self.run, column, expected))
 
     def _find_paid_in_other_currency(self, transfers: TransferTables, currency: str | None) -> str | None:
         for key in names.keys_in_other_currencies(self.key, currency, self.release_note):

@@ -8,7 +8,7 @@ import contextlib
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from .. import _say as say
+from .. import _messages as messages
 from .._basis import digest
 from .._db import sql
 from .._job.output.entries import Sql
@@ -69,4 +69,4 @@ def _only_warning(run: str) -> Iterator[None]:
     try:
         yield
     except Exception as error:
-        log.warning(say.PAID_MARKS_UNSEEN(run, sql.message_of(error).partition("\n")[0]))
+        log.warning(messages.PAID_MARKS_UNSEEN(run, sql.message_of(error).partition("\n")[0]))

@@ -4,14 +4,14 @@ from collections.abc import Sequence
 from decimal import Decimal
 from typing import Any
 
-from .. import _say as say
+from .. import _messages as messages
 from .._job.sealing.amount_formula import AmountFormula
 from .._job.sealing.seal_faults import fault_of_payment
 from .._job.sealing.sealed_rows import SealedRows
 from .._job.store import job_table, release_note
 from .._job.store.job_store import JobStore
 from .._job.store.plan import Plan
-from .._message import Reason
+from .._reason import Reason
 from . import names
 from .preview import NO_CURRENCY, ZERO, Payment, ReleasePreview, TransferBalance, preview_of, totals_of
 from .released import ReleasedPeriod
@@ -41,7 +41,7 @@ def _find_moved(balances: list[TransferBalance], preview: ReleasePreview) -> Rea
     raised = {balance.sealed for balance in balances if balance.sealed.amount > balance.released}
     dropped = [payment for payment in preview.overpaid if payment.payee not in remaining]
     gaining = [payment for payment in preview.to_send + preview.stopped if payment in raised]
-    return say.REDO_OVERPAYS.reason(_describe(gaining), _describe(dropped)) if dropped and gaining else None
+    return messages.REDO_OVERPAYS.reason(_describe(gaining), _describe(dropped)) if dropped and gaining else None
 
 
 def _find_excess(preview: ReleasePreview) -> Reason | None:
@@ -50,7 +50,7 @@ def _find_excess(preview: ReleasePreview) -> Reason | None:
     for currency, total in totals_of(preview.overpaid).items():
         new = _in_currency(preview.added, currency)
         if new and total > underpaid.get(currency, ZERO):
-            return say.REDO_OVERPAYS.reason(_describe(new), _describe(_in_currency(preview.overpaid, currency)))
+            return messages.REDO_OVERPAYS.reason(_describe(new), _describe(_in_currency(preview.overpaid, currency)))
     return None
 
 
@@ -72,7 +72,7 @@ def _find_carried(driver: Any, run: str, amount_sql: str, preview: ReleasePrevie
         if has_minimum or later.read_seal() != present_seal:
             amounts = later.read_amounts()
             if carried := [new[key] for key in candidates if amounts.get(key, ZERO) > 0]:
-                return say.REDO_PAYS_CARRIED.reason(_describe(carried), later_run)
+                return messages.REDO_PAYS_CARRIED.reason(_describe(carried), later_run)
     return None
 
 

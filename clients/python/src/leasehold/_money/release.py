@@ -6,7 +6,7 @@ release_preparation.py runs before each call, and release_approval.py decides wh
 import dataclasses
 from decimal import Decimal
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import outbox, sql
 from .._errors import NotCommitted
 from .._job.checks.basis_digests import digest_of_finished, digests_in
@@ -83,7 +83,7 @@ class Release:
         own_row = JobStore(f"{self._label}/{chunk.period}").read_period_in(driver)
         sealed_row = JobStore(sealed_run).read_period_in(driver)
         if digest_of_finished(sealed_row) not in digests_in(own_row.basis):
-            raise NotCommitted(say.REDONE_IN_RELEASE(sealed_run))
+            raise NotCommitted(messages.REDONE_IN_RELEASE(sealed_run))
         return SealedCopy(driver, sealed_run, sealed_row.plan)
 
 

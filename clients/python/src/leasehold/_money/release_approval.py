@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Any
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import sql
 from .._job.checks.readiness import Unready
 from .._job.chunks import Chunk, require_boolean
@@ -11,7 +11,7 @@ from .._job.result import PeriodResult
 from .._job.store.job_store import JobStore
 from .._job.store.plan import Plan
 from .._link.kafka import log
-from .._message import Reason
+from .._reason import Reason
 from .._wire import Json, reason_of
 from . import redo_doubts
 
@@ -26,7 +26,7 @@ class ReleaseApproval:
     ) -> None:
         """`label` and `sealed_job` include the kind. `report` takes a lease's name, which does not."""
         if approved is None:
-            log.warning(say.NO_APPROVAL(label))
+            log.warning(messages.NO_APPROVAL(label))
         elif not callable(approved):
             raise TypeError(f"approved is a function that gets a period's result, not {approved!r}")
         self._sealed_job = sealed_job
@@ -42,9 +42,9 @@ class ReleaseApproval:
             return True  # The first step will fail, so nobody should be asked to approve the period.
         self._refuse_late_doubt(driver, run, plan)
         if plan.doubts and not _are_doubts_dismissed(self._report_on(run)):
-            raise Unready(say.RELEASE_IN_DOUBT.reason(run))
+            raise Unready(messages.RELEASE_IN_DOUBT.reason(run))
         if not self._is_approved(chunk.period, plan):
-            raise Unready(say.AWAITING_APPROVAL.reason(run, plan.seal))
+            raise Unready(messages.AWAITING_APPROVAL.reason(run, plan.seal))
         return True
 
     def _is_approved(self, period: str, plan: Plan) -> bool:
@@ -58,10 +58,10 @@ class ReleaseApproval:
         new_doubts = [doubt for doubt in redo_doubts.find(driver, run, plan) if doubt.code not in known_codes]
         if not new_doubts:
             return
-        reason = say.REDO_IN_DOUBT.reason(new_doubts[0])
+        reason = messages.REDO_IN_DOUBT.reason(new_doubts[0])
         answer = self._report_on(run, code="blocked", reason=reason_of(reason))
         if not _are_doubts_dismissed(answer):
-            raise Unready(say.RELEASE_IN_DOUBT.reason(run).with_suffix(f"; {reason.text}"))
+            raise Unready(messages.RELEASE_IN_DOUBT.reason(run).with_suffix(f"; {reason.text}"))
         self._report_on(run)  # A report without a code takes the last one back.
 
     def _report_on(self, run: str, **data: str) -> Json:

@@ -1,6 +1,6 @@
 """What each call of a release does first: it checks the outbox, creates its tables, and reopens redone periods."""
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import outbox, sql
 from .._errors import LeaseError
 from .._job.checks.basis_digests import digest_of_finished, digests_in
@@ -33,10 +33,10 @@ class ReleasePreparation:
                 outbox.current().lock_sent(opened.connection, self._transfer_kind, [])
         except Exception as error:
             if sql.is_denied(error):
-                raise LeaseError(say.OUTBOX_DENIED.reason(self._label, sql.message_of(error))) from error
+                raise LeaseError(messages.OUTBOX_DENIED.reason(self._label, sql.message_of(error))) from error
             if outbox.is_held(error):
                 failures.end_preparation()
-                raise LeaseError(say.OUTBOX_HELD.reason(self._label, self._transfer_kind)) from error
+                raise LeaseError(messages.OUTBOX_HELD.reason(self._label, self._transfer_kind)) from error
             raise
 
     def _create_tables(self, transactions: Transactions) -> None:

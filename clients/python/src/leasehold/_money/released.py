@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from decimal import Decimal
 from typing import Any
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import sql
 from .._job.store import job_table, release_note
 from .._job.store.plan import Plan
@@ -27,7 +27,7 @@ class ReleasedPeriod:
         if self._can_read("due") and self._can_read("transfer"):
             return self._select("min(seal)", "due")[0][0] or None
         if release_note.read(self._driver, self._run).exists:
-            log.warning(say.TRANSFERS_UNREADABLE(self._run))
+            log.warning(messages.TRANSFERS_UNREADABLE(self._run))
         return None
 
     def read_amounts(self) -> dict[str, Decimal]:

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from decimal import Decimal
 from typing import Any
 
-from .. import _say as say
+from .. import _messages as messages
 from .._errors import LeaseError
 from .._wire import Json, reason_of
 from . import names, tables
@@ -22,7 +22,7 @@ from .transfer_row import (
 def record(driver: Any, enqueue: Callable[[str, Json], None], reference: str | None, receipt: str, reason: str) -> None:
     """Stores the notice and enqueues its transfer, in the caller's transaction. A repeated notice does neither."""
     if not receipt or not str(receipt).strip():
-        raise ValueError(say.RETURN_WITHOUT_RECEIPT())
+        raise ValueError(messages.RETURN_WITHOUT_RECEIPT())
     receipt = reason_of(str(receipt))[:RECEIPT_CHARACTERS]
     notice_id = receipt[:NOTICE_ID_CHARACTERS]
     if reference is None or not names.is_transfer(reference):
@@ -33,7 +33,7 @@ def record(driver: Any, enqueue: Callable[[str, Json], None], reference: str | N
     for key, named_payment in names.readings_of(ending):
         stored = transfers.read(seal, key)
         if stored.has_old_schema:
-            raise LeaseError(say.RECORD_OUTDATED.reason("a return"))
+            raise LeaseError(messages.RECORD_OUTDATED.reason("a return"))
         if stored.row is None or not seal:
             continue
         payment = _choose_payment(stored.row, transfers.read_notices(key), notice_id, named_payment)
@@ -43,7 +43,7 @@ def record(driver: Any, enqueue: Callable[[str, Json], None], reference: str | N
             enqueue(f"{run}/{key}", names.payload_of(amount, seal, stored.row.currency))
             transfers.add_notice(key, payment, notice_id, reason_of(reason)[:DETAIL_CHARACTERS] if reason else "")
         return
-    raise ValueError(say.RETURN_OF_UNKNOWN(repr(reference[:300])))
+    raise ValueError(messages.RETURN_OF_UNKNOWN(repr(reference[:300])))
 
 
 def _choose_payment(row: TransferRow, notices: list[ReturnNotice], notice_id: str, named_payment: int) -> int | None:
@@ -61,11 +61,11 @@ def _choose_payment(row: TransferRow, notices: list[ReturnNotice], notice_id: st
 def _find_reference(driver: Any, given: str | None, receipt: str) -> str:
     """Returns the reference of the only payment that has the bank's id."""
     if tables.has_old_schema(driver):
-        raise LeaseError(say.RECORD_OUTDATED.reason("a return"))
+        raise LeaseError(messages.RECORD_OUTDATED.reason("a return"))
     payments = tables.find_payments(driver, receipt)
     if not payments:
-        raise ValueError(say.RETURN_OF_UNKNOWN_ID(repr(given and given[:300]), repr(receipt)))
+        raise ValueError(messages.RETURN_OF_UNKNOWN_ID(repr(given and given[:300]), repr(receipt)))
     if len(payments) > 1:
-        raise ValueError(say.RETURN_OF_SEVERAL(repr(receipt)))
+        raise ValueError(messages.RETURN_OF_SEVERAL(repr(receipt)))
     name, payment = payments.popitem()
     return names.reference_of(name, payment)

@@ -5,7 +5,7 @@ Senders pay from the copy and not from the output, so no edit can come between t
 
 from typing import Any
 
-from .. import _say as say
+from .. import _messages as messages
 from .._errors import LeaseError, Unsendable
 from .._job.output.entries import Name
 from .._job.sealing.seal_faults import fault_of_payment, find_fault
@@ -23,7 +23,7 @@ class SealedCopy:
     def __init__(self, driver: Any, run: str, plan: Plan) -> None:
         """Raises Unsendable unless the plan has a seal without a fault."""
         if plan.seal is None:
-            raise Unsendable(say.UNSEALED.reason(run))
+            raise Unsendable(messages.UNSEALED.reason(run))
         refuse_fault(run, plan.seal_fault)
         self._driver = driver
         self.run = run
@@ -36,7 +36,7 @@ class SealedCopy:
         copied_seals = self.amounts.read_seals()
         earlier_seals = [seal for seal in copied_seals if seal != self.seal]
         if self.plan.has_currency and tables.has_old_schema(self._driver):
-            raise LeaseError(say.RECORD_OUTDATED.reason("a seal's currency"))
+            raise LeaseError(messages.RECORD_OUTDATED.reason("a seal's currency"))
         is_new = self.seal not in copied_seals
         if is_new:
             rows = SealedRows(self._driver, self.run, self.plan)
@@ -60,8 +60,8 @@ class SealedCopy:
         if digest == self.seal:
             return
         if not self.plan.is_seal_checked and rows.is_aggregate:
-            raise Unsendable(say.SEAL_BROKEN_OR_WRONG.reason(self.run, rows.columns.table))
-        raise Unsendable(say.SEAL_BROKEN.reason(self.run, rows.columns.table))
+            raise Unsendable(messages.SEAL_BROKEN_OR_WRONG.reason(self.run, rows.columns.table))
+        raise Unsendable(messages.SEAL_BROKEN.reason(self.run, rows.columns.table))
 
     def _check_payments(self) -> set[str]:
         """Checks each copied payee and amount, and returns their currencies."""
@@ -88,4 +88,4 @@ class SealedCopy:
 
 def refuse_fault(run: str, fault: str | None) -> None:
     if fault:
-        raise Unsendable(say.UNSENDABLE.reason(run, fault))
+        raise Unsendable(messages.UNSENDABLE.reason(run, fault))

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from decimal import Decimal
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db.database import Source
 from .._errors import Unsendable
 from .._job.result import read_finished_plan
@@ -75,7 +75,7 @@ class SealedList:
         found = []
         for payment in self.payments:
             if not (code := payment.currency or currency):
-                raise ValueError(say.FRACTIONS_WITHOUT_CURRENCY())
+                raise ValueError(messages.FRACTIONS_WITHOUT_CURRENCY())
             if has_fraction(payment.amount, code):
                 found.append(payment)
         return found
@@ -97,7 +97,7 @@ def read_list(database: Source, job: str, period: str) -> SealedList | None:
     if plan is None:
         return None
     if plan.seal is None:
-        raise Unsendable(say.UNSEALED.reason(run))
+        raise Unsendable(messages.UNSEALED.reason(run))
     with contextlib.closing(Transactions(database)) as transactions, transactions.reading() as driver:
         amounts = _read_amounts(SealedRows(driver, run, plan), run, plan.seal)
         released = ReleasedPeriod(driver, run)
@@ -106,7 +106,7 @@ def read_list(database: Source, job: str, period: str) -> SealedList | None:
     for key, amount in amounts.items():
         currency = names.currency_of(key, plan)
         payments.append(Payment(f"{run}/{key}", names.payee_of(key, currency), amount, currency))
-    has_uncompared_commits = say.UNCOMPARED_COMMITS.code in plan.doctor_codes
+    has_uncompared_commits = messages.UNCOMPARED_COMMITS.code in plan.doctor_codes
     return SealedList(
         period=period,
         seal=plan.seal,
@@ -114,7 +114,7 @@ def read_list(database: Source, job: str, period: str) -> SealedList | None:
         negatives=tuple(payment for payment in payments if payment.amount < 0),
         preview=preview,
         doubts=tuple(plan.doubts),
-        warnings=(say.UNCOMPARED_COMMITS(job),) if has_uncompared_commits else (),
+        warnings=(messages.UNCOMPARED_COMMITS(job),) if has_uncompared_commits else (),
     )
 
 
@@ -124,7 +124,7 @@ def _read_amounts(sealed: SealedRows, run: str, seal: str) -> dict[str, Decimal]
     digest_before = sealed.digest()
     rows = sorted(sealed.execute(sealed.listing))
     if digest_before != seal or sealed.digest() != seal:
-        raise Unsendable(say.SEAL_BROKEN.reason(run, sealed.columns.table))
+        raise Unsendable(messages.SEAL_BROKEN.reason(run, sealed.columns.table))
     for key, amount in rows:
         refuse_fault(run, fault_of_payment(key, amount))
     return {key: Decimal(amount) for key, amount in rows}

@@ -5,7 +5,7 @@ import traceback
 from decimal import Decimal
 from typing import Any, NoReturn
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import outbox
 from .._errors import LeaseError, LeaseLost
 from .._item import Item, is_undone
@@ -24,16 +24,16 @@ from .transfer_step import ENQUEUE_AGAIN, Answer, Call, End, Function, Step
 FAILURE_FIRST_S, FAILURE_MAX_S = 1, 300
 HOLD_FIRST_S, HOLD_MAX_S = 4, 900
 _REASONS = {
-    State.REFUSED: say.TRANSFER_REFUSED(),
-    State.RETURNED: say.TRANSFER_RETURNED(),
-    State.UNDECIDED: say.TRANSFER_UNDECIDED(),
-    State.DISPUTED: say.TRANSFER_DISPUTED(),
-    State.DIFFERS: say.TRANSFER_DIFFERS(),
-    State.HELD: say.TRANSFER_HELD(),
-    State.WITHHELD: say.TRANSFER_WITHHELD(),
-    State.DROPPED: say.TRANSFER_CANCELLED(),
-    State.WAITING: say.TRANSFER_ENQUEUED_AGAIN(),
-    State.FAILED: say.TRANSFER_NOT_FROM_OUTBOX(),
+    State.REFUSED: messages.TRANSFER_REFUSED(),
+    State.RETURNED: messages.TRANSFER_RETURNED(),
+    State.UNDECIDED: messages.TRANSFER_UNDECIDED(),
+    State.DISPUTED: messages.TRANSFER_DISPUTED(),
+    State.DIFFERS: messages.TRANSFER_DIFFERS(),
+    State.HELD: messages.TRANSFER_HELD(),
+    State.WITHHELD: messages.TRANSFER_WITHHELD(),
+    State.DROPPED: messages.TRANSFER_CANCELLED(),
+    State.WAITING: messages.TRANSFER_ENQUEUED_AGAIN(),
+    State.FAILED: messages.TRANSFER_NOT_FROM_OUTBOX(),
 }
 
 
@@ -45,7 +45,7 @@ class TransferAttempt:
         self._options = options
         self._item = item
         self._transactions = transactions
-        self._reason_to_wait = say.HELD_WHILE_OPEN()
+        self._reason_to_wait = messages.HELD_WHILE_OPEN()
         """What the coordinator is told if the item is put off. It has no text of the user's."""
         self._failed_call: str | None = None
         """Which of the user's functions has failed, and where."""
@@ -205,7 +205,7 @@ class TransferAttempt:
         frame = traceback.extract_tb(error.__traceback__)[-1]
         self._failed_call = f"{call.function.value} raised {type(error).__name__} at {frame.filename}:{frame.lineno}"
         if isinstance(error, UnusableReceipt):
-            self._reason_to_wait = say.RECEIPT_UNUSABLE(call.function.value, error.args[0])
+            self._reason_to_wait = messages.RECEIPT_UNUSABLE(call.function.value, error.args[0])
             return self._after(call, answer, self._reason_to_wait)
         self._reason_to_wait = f"{self._failed_call}; until the next attempt, its record has the message"
         return self._after(call, answer, _detail_of(error))
@@ -229,9 +229,9 @@ class TransferAttempt:
 
     def _reason_of(self, end: End) -> str:
         if end.state is State.REFUSED and end.row and Decimal(end.row.amount) < 0:
-            return say.AMOUNT_NEGATIVE()
+            return messages.AMOUNT_NEGATIVE()
         if end.state is State.DROPPED and self._held.facts.coordinator.stopped:
-            return say.TRANSFER_STOPPED()
+            return messages.TRANSFER_STOPPED()
         return _REASONS[end.state]
 
     def _copy_for_coordinator(self, end: End) -> Json:

@@ -6,7 +6,7 @@ payment that the bank certainly does not have, and `_repeat_if_safe` for one tha
 
 from decimal import MAX_PREC, Context, Decimal
 
-from .. import _say as say
+from .. import _messages as messages
 from .coordinator_record import UNKNOWN, CoordinatorRecord
 from .names import describe_amount
 from .states import PAID, PERHAPS_PAID, State, Verdict
@@ -85,7 +85,7 @@ def _pay_if_due(row: TransferRow, facts: TransferFacts) -> Step:
     if facts.paid_in_other_currency or (is_stopped and facts.coordinator.booked):
         return _find_difference(unsent, facts, paid="0") or End(State.DROPPED, unsent)
     if is_stopped:
-        return End(State.DROPPED, unsent._replace(detail=say.TRANSFER_STOPPED()))
+        return End(State.DROPPED, unsent._replace(detail=messages.TRANSFER_STOPPED()))
     return Call(Function.HOLD, row if row.state is State.HELD else unsent)
 
 
@@ -107,7 +107,7 @@ def _leave_undecided(row: TransferRow) -> End:
 
 
 def _refuse_negative(row: TransferRow) -> End:
-    return End(State.REFUSED, row._replace(state=State.REFUSED, detail=say.AMOUNT_NEGATIVE()))
+    return End(State.REFUSED, row._replace(state=State.REFUSED, detail=messages.AMOUNT_NEGATIVE()))
 
 
 # ---- answers ----
@@ -205,7 +205,7 @@ def _row_after_return(paid: TransferRow, facts: TransferFacts) -> TransferRow:
     )
     needs_matching_id = not notice.is_certain and (paid.receipt or is_upheld(paid.payment - 1, facts.notices))
     if needs_matching_id and not paid.is_paid_with(notice.receipt):
-        detail = say.RETURN_OF_OTHER_ID(notice.receipt, paid.receipt or "none", notice.reason)
+        detail = messages.RETURN_OF_OTHER_ID(notice.receipt, paid.receipt or "none", notice.reason)
         row = row._replace(state=State.DISPUTED, detail=detail[:DETAIL_CHARACTERS])
     if row.state is State.DISPUTED or is_upheld(paid.payment, facts.notices):  # The payee may still have the money.
         row = row._replace(receipt=paid.receipt)
@@ -238,7 +238,7 @@ def _compare_sent(row: TransferRow, facts: TransferFacts) -> End:
         return difference
     # A release enqueues a sent transfer only if it has a detail or another amount. So a booked difference keeps its
     # detail, and is listed again if a later redo returns to the amount that was paid.
-    detail = say.OTHER_AMOUNT_DUE(row.amount, facts.due) if facts.differs_from_due(row) else None
+    detail = messages.OTHER_AMOUNT_DUE(row.amount, facts.due) if facts.differs_from_due(row) else None
     return End(State.SENT, row._replace(detail=detail))
 
 
@@ -252,12 +252,12 @@ def _find_difference(row: TransferRow, facts: TransferFacts, *, paid: str) -> En
     if booked != UNKNOWN and Decimal(booked or 0) == difference:
         return None
     if facts.paid_in_other_currency:
-        detail = say.OTHER_AMOUNT_DUE(facts.paid_in_other_currency, describe_amount(facts.due, facts.currency))
+        detail = messages.OTHER_AMOUNT_DUE(facts.paid_in_other_currency, describe_amount(facts.due, facts.currency))
     else:
-        detail = say.OTHER_AMOUNT_DUE(paid, facts.due)
+        detail = messages.OTHER_AMOUNT_DUE(paid, facts.due)
     if booked == UNKNOWN:
-        detail = say.DIFFERENCE_PERHAPS_BOOKED(detail, f"{difference:f}")
+        detail = messages.DIFFERENCE_PERHAPS_BOOKED(detail, f"{difference:f}")
     elif booked is not None:
         left_to_book = _EXACT.subtract(difference, Decimal(booked))
-        detail = say.DIFFERENCE_PARTLY_BOOKED(detail, f"{difference:f}", booked, f"{left_to_book:f}")
+        detail = messages.DIFFERENCE_PARTLY_BOOKED(detail, f"{difference:f}", booked, f"{left_to_book:f}")
     return End(State.DIFFERS, row._replace(detail=detail), difference=f"{difference:f}")

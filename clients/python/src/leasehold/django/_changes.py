@@ -14,7 +14,7 @@ from typing import Any
 
 from django.db import connections, transaction
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import outbox
 from .._errors import TooLate
 from .._frameworks import hooks
@@ -168,7 +168,7 @@ class _Keys:
 
 
 def _too_late(kind: str, key: str) -> TooLate:
-    return TooLate(say.TOO_LATE(kind, key))
+    return TooLate(messages.TOO_LATE.reason(kind, key))
 
 
 def _put_off(db: Any, keys: set[str]) -> bool:

@@ -17,8 +17,8 @@ from django.db import connections
 from django.db.models import signals
 from django.db.models.fields.files import FieldFile, ImageFieldFile
 
-from .. import _say as say
-from .._message import split
+from .. import _messages as messages
+from .._reason import Reason
 from . import _direct, _files
 from ._deleting import file_deleted
 
@@ -48,7 +48,7 @@ def check(**_: object) -> list[Any]:
 
 def _is_silenced(finding: _Finding) -> bool:
     reasons = getattr(settings, "LEASEHOLD_SILENCED", {})
-    code = split(finding.text)[1]
+    code = Reason.parse(finding.text).code
     if not isinstance(reasons, Mapping) or not all(reasons.values()):
         raise ImproperlyConfigured('LEASEHOLD_SILENCED gives a reason for each check: {"no_quarantine": "REASON"}')
     return code in reasons or f"{code} {finding.subject}" in reasons
@@ -62,36 +62,36 @@ def _of_the_project() -> Iterator[_Finding]:
             and not _files.is_indexed(field)
         ):
             hint = "Add db_index=True, or give the kind bundles, which share one read among their files."
-            yield _Finding("W001", field, say.COLUMN_NOT_INDEXED(), hint)
+            yield _Finding("W001", field, messages.COLUMN_NOT_INDEXED(), hint)
     for alias in _files.databases():
         if connections[alias].vendor not in _files.VENDORS:
-            yield _Finding("W002", None, say.NO_OUTBOX_POSSIBLE(alias), "Use PostgreSQL, MySQL or MariaDB.")
+            yield _Finding("W002", None, messages.NO_OUTBOX_POSSIBLE(alias), "Use PostgreSQL, MySQL or MariaDB.")
         elif getattr(settings, "LEASEHOLD_FILES_QUARANTINE", None) is None:
             hint = "Set LEASEHOLD_FILES_QUARANTINE = 30 * 86400."
-            yield _Finding("I001", None, say.NO_QUARANTINE(_files.outbox_of(alias).kind), hint, checks.INFO)
+            yield _Finding("I001", None, messages.NO_QUARANTINE(_files.outbox_of(alias).kind), hint, checks.INFO)
     if _files.delays and apps.is_installed("django_cleanup"):
-        yield _Finding("W003", None, say.DJANGO_CLEANUP(), "Remove it from INSTALLED_APPS.")
+        yield _Finding("W003", None, messages.DJANGO_CLEANUP(), "Remove it from INSTALLED_APPS.")
     if _files.delays and django.VERSION[:2] not in TESTED:
         hint = "Upgrade Leasehold, or switch the quarantine on and watch report_files."
-        yield _Finding("W004", None, say.DJANGO_UNTESTED(django.__version__), hint)
+        yield _Finding("W004", None, messages.DJANGO_UNTESTED(django.__version__), hint)
 
 
 def _of_a_field(field: Any) -> Iterator[_Finding]:
     is_picked = field.has_default() and callable(field.default)
     if is_picked and (level := _level_of("LEASEHOLD_FILES_KEEP", field.get_default)):
-        yield _Finding("W005", field, say.DEFAULT_NOT_KEPT(), "List them in LEASEHOLD_FILES_KEEP.", level)
+        yield _Finding("W005", field, messages.DEFAULT_NOT_KEPT(), "List them in LEASEHOLD_FILES_KEEP.", level)
     deletion_hooks = () if _direct.intercepts() else _run_at_a_deletion(field.model)
     for function in filter(_calls_a_storage, deletion_hooks):
         if level := _level_of("LEASEHOLD_FILES_ROUTE", lambda: field.generate_filename(field.model(), "a.png")):
-            text = say.DELETES_AT_ONCE(f"{function.__module__}.{function.__qualname__}")
+            text = messages.DELETES_AT_ONCE(f"{function.__module__}.{function.__qualname__}")
             yield _Finding("W006", field, text, "Set LEASEHOLD_FILES_INTERCEPT = True.", level)
     if _picks_its_storage(field):
         hint = "Name them: register(Model, storages=[...])."
-        yield _Finding("I002", field, say.STORAGE_BY_ROW(), hint, checks.INFO)
+        yield _Finding("I002", field, messages.STORAGE_BY_ROW(), hint, checks.INFO)
     deleting = {base for base in field.attr_class.__mro__ if "delete" in vars(base)}
     if deleting - {FieldFile, ImageFieldFile} and not file_deleted.has_listeners():
         hint = "Delete them in a receiver of leasehold.django.file_deleted."
-        yield _Finding("W007", field, say.THUMBNAILS_STAY(), hint)
+        yield _Finding("W007", field, messages.THUMBNAILS_STAY(), hint)
 
 
 def _picks_its_storage(field: Any) -> bool:

@@ -10,7 +10,7 @@ from typing import Any
 from django.conf import settings
 from django.db import DatabaseError, connections, router, transaction
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db import outbox
 from .._files.catalog import TableColumn
 from .._files.column_reader import ColumnReader
@@ -98,10 +98,10 @@ def _intercept(storage: Any, name: str) -> bool:
         return intercepts()
     if owner and intercepts():
         off_the_loop(lambda: _queue(owner, name))
-        _tell_once(logging.INFO, say.DELETION_INTERCEPTED(name))
+        _tell_once(logging.INFO, messages.DELETION_INTERCEPTED(name))
         return True
     if owner:
-        _tell_once(logging.WARNING, say.DELETED_DIRECTLY(name))
+        _tell_once(logging.WARNING, messages.DELETED_DIRECTLY(name))
     return False
 
 

@@ -7,7 +7,7 @@ from typing import Any, TypeVar
 
 from django.core.files.storage import FileSystemStorage
 
-from .. import _say as say
+from .. import _messages as messages
 from .._errors import LeaseError
 from .._files.store import Listed, OnUnreadable, Spelling, Store
 from . import _direct, _files
@@ -42,7 +42,7 @@ class Storages(Store):
                 store.move(name, locate(target)[1])
         except Exception as error:
             if _code_of(error) in _ARCHIVED_CODES:
-                raise Archived(say.FILE_ARCHIVED(name)) from error
+                raise Archived(messages.FILE_ARCHIVED.reason(name)) from error
             raise
 
     def put_probe(self, key: str) -> None:

@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple, Protocol
 
-from .. import _say as say
+from .. import _messages as messages
 from .._db.database import Source
 from . import _inputs
 from ._inputs import Input, Protection
@@ -74,7 +74,7 @@ class Edits:
                 if one.table.lower() in words and (has_all or one.column.lower() in words):
                     doubts.append(fact := f"the job reads {one} only in its first run: {text[:200]}")
                     if one.table in self._protection.named:
-                        raise AssertionError(f"{fact}\n  likely cause: {say.INPUT_CACHED('functools.cache')}")
+                        raise AssertionError(f"{fact}\n  likely cause: {messages.INPUT_CACHED('functools.cache')}")
         return doubts
 
     def doubt_reads(self, tables: Iterable[str]) -> list[str]:
@@ -83,9 +83,9 @@ class Edits:
         followed, read = {one.table for one in self.followed}, set(tables) - {table for table, _ in self._written}
         guarded = self._protection.named - (self._protection.children - followed)
         return [
-            say.UNPROTECTED_READ_REHEARSED(table, f'exempt=["{table}"]', f'watch="SELECT * FROM {table}"')
+            messages.UNPROTECTED_READ_REHEARSED(table, f'exempt=["{table}"]', f'watch="SELECT * FROM {table}"')
             for table in sorted(read - guarded)
-        ] + [say.WATCHED_IN_NAME_ONLY(table) for table in sorted(self._protection.alike & (read | followed))]
+        ] + [messages.WATCHED_IN_NAME_ONLY(table) for table in sorted(self._protection.alike & (read | followed))]
 
     def clear_caches(self) -> None:
         for cache in self._caches:
@@ -117,7 +117,7 @@ class Edits:
                 if expected[name] != found[name]
                 for line in describe_rows(name, expected[name], found[name], "if it begins after the edit")
             ]
-            cause = say.INPUT_CACHED("functools.cache") if is_protected else say.INPUT_UNPROTECTED(one.table)
+            cause = messages.INPUT_CACHED("functools.cache") if is_protected else messages.INPUT_UNPROTECTED(one.table)
             event = f"after a crash after {place.chunk}, and an edit ({one} {change[0]})"
             raise AssertionError("\n".join([f"the job's result is wrong {event}", *lines, f"  likely cause: {cause}"]))
 

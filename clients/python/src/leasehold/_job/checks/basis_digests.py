@@ -7,7 +7,7 @@ import functools
 import hashlib
 from typing import NamedTuple
 
-from ... import _say as say
+from ... import _messages as messages
 from ..._attempt.checks import Basis
 from ..._basis import fast_digest
 from ..spec import JobSpec
@@ -43,7 +43,7 @@ class BasisDigests:
         changed = []
         for source, before in zip(self._sources, stored, strict=True):
             if fast_digest.prefix_of(source.digest) != fast_digest.prefix_of(before):
-                return say.OTHER_DIGEST_FORM()
+                return messages.OTHER_DIGEST_FORM()
             if source.digest != before:
                 changed.append(source.label)
         return f"{' and '.join(changed)} changed" if changed else None

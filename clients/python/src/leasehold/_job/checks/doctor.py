@@ -1,28 +1,28 @@
 """The safeguards that a job lacks. Its plan stores their codes, and `leasectl doctor` reports them."""
 
-from ... import _say as say
+from ... import _messages as messages
 from ..._attempt.checks import Basis
 from ..._link.kafka import log
 from ..output import table_usage
 from ..spec import JobSpec
 from ..store.part_note import PartNote
 
-_LOGGED_WHEN_FOUND = (say.NO_APPROVAL, say.TABLES_UNSEEN)
+_LOGGED_WHEN_FOUND = (messages.NO_APPROVAL, messages.TABLES_UNSEEN)
 
 
 def find_codes(job: JobSpec, basis: Basis, note: PartNote) -> list[str]:
     """Logs the findings, and returns their codes. `note` is that of all parts together."""
     findings = []
     if not (job.output or job.discard or job.after):
-        findings.append(say.NO_OUTPUT)
+        findings.append(messages.NO_OUTPUT)
     if job.seal_columns and not job.checks:
-        findings.append(say.NO_CHECK)
+        findings.append(messages.NO_CHECK)
     if job.release and not job.release.has_approval:
-        findings.append(say.NO_APPROVAL)
+        findings.append(messages.NO_APPROVAL)
     if note.has_uncompared_commits and basis.has_watches and not basis.guarded_types():
-        findings.append(say.UNCOMPARED_COMMITS)
+        findings.append(messages.UNCOMPARED_COMMITS)
     if job.name in table_usage.jobs_without_usage and not job.is_release:
-        findings.append(say.TABLES_UNSEEN)
+        findings.append(messages.TABLES_UNSEEN)
     for finding in findings:
         if finding not in _LOGGED_WHEN_FOUND:
             log.info(finding(job.label))

@@ -2,8 +2,8 @@
 
 from typing import Any
 
-from ... import _say as say
-from ..._message import Reason
+from ... import _messages as messages
+from ..._reason import Reason
 from ..output.entries import label_of, tables_of
 from ..output.output import Output
 from ..spec import JobSpec
@@ -20,5 +20,5 @@ def find_change(job: JobSpec, period: str, driver: Any, own_writes: frozenset[st
     for entry, count in Output(plan.output, plan.period(period)).count(driver).items():
         recorded = plan.row_counts.get(entry, count)
         if count != recorded:
-            return say.INPUT_CHANGED.reason(job.after, recorded, label_of(entry), count)
+            return messages.INPUT_CHANGED.reason(job.after, recorded, label_of(entry), count)
     return None

@@ -4,7 +4,7 @@ import contextlib
 import dataclasses
 from collections.abc import Callable
 
-from ... import _say as say
+from ... import _messages as messages
 from ..._basis import fast_digest
 from ..._basis.watch import Watcher, Watchers
 from ..._link.kafka import log
@@ -65,12 +65,12 @@ class LateChangeCheck:
         reasons = []
         if changed:
             tables = sorted({table for watcher in changed for table in watcher.sources})
-            reasons.append(say.LATE_ROWS(", ".join(tables) or "the database"))
+            reasons.append(messages.LATE_ROWS(", ".join(tables) or "the database"))
         if job.after and _EARLIER_JOB in stored:
             digest = digest_of_finished(JobStore(job.earlier_run_of(period.name)).read_period(self._transactions))
             if digest and digest != stored[_EARLIER_JOB]:
                 present[_EARLIER_JOB] = digest
-                reasons.append(say.EARLIER_REDONE(job.after))
+                reasons.append(messages.EARLIER_REDONE(job.after))
         for reason in reasons:
             log.warning("%s has finished, but %s", run, reason)
             self._report(period.name, {"code": "changed", "reason": reason_of(reason)})
@@ -95,7 +95,7 @@ def _read_again(run: str, watchers: list[Watcher], stored: dict[str, str]) -> tu
         now = fast_digest.to_stored(watcher.read_now())
         present[fast_digest.prefix_of(now) + key] = now
         if fast_digest.prefix_of(now) != fast_digest.prefix_of(before):
-            log.warning("%s: %s, so only later changes will be reported", run, say.OTHER_DIGEST_FORM())
+            log.warning("%s: %s, so only later changes will be reported", run, messages.OTHER_DIGEST_FORM())
         elif now != before:
             log.info("%s: the result of this watched query has changed: %s", run, watcher)
             changed.append(watcher)

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from ... import _say as say
+from ... import _messages as messages
 from ..._errors import Refused, did_not_begin
 from ..._wire import Json, fields, reason_of
 from ..spec import JobSpec
@@ -48,9 +48,9 @@ class NameCheck:
             return
         run = self._job.run_of(period)
         if answer.get("state") == "finished" and not self._job.after:  # This may be a restore to another server.
-            reason = say.FINISHED_IN_COPY.reason(other_database, this_database)
+            reason = messages.FINISHED_IN_COPY.reason(other_database, this_database)
             JobStore(run).set_state(self._transactions, PeriodState.MUST_START_OVER)
             self._report(lease, {"code": "blocked", "reason": reason_of(reason)})
         else:
-            reason = say.NAME_TAKEN.reason(label, other_database, this_database)
+            reason = messages.NAME_TAKEN.reason(label, other_database, this_database)
         raise did_not_begin(run, reason)

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from ... import _say as say
+from ... import _messages as messages
 from ..store import release_note
 from ..store.plan import Plan
 
@@ -10,5 +10,5 @@ from ..store.plan import Plan
 def describe_loss(driver: Any, run: str, plan: Plan) -> str | None:
     note = release_note.read(driver, run)
     if note.marked and note.marked_since != plan.first_fence:
-        return say.PAID_MARKS_LOST(", ".join(note.marked))
+        return messages.PAID_MARKS_LOST(", ".join(note.marked))
     return None

@@ -2,7 +2,7 @@
 
 import re
 
-from ... import _say as say
+from ... import _messages as messages
 from ..._db import sql
 from ..calendar import Period
 from ..output.entries import OutputEntry, label_of
@@ -21,7 +21,7 @@ def find_wrong_format(job: JobSpec, period: Period, transactions: Transactions) 
     output = Output(job.output, period)
     for text, entry in output.entries.items():
         if entry.period_column and _rejects_name(output, entry, transactions):
-            return say.PERIOD_FORMAT(label_of(text), period.name, period.name.replace("-", ""))
+            return messages.PERIOD_FORMAT(label_of(text), period.name, period.name.replace("-", ""))
     return None
 
 

@@ -5,15 +5,15 @@
 
 from collections.abc import Iterable
 
-from ... import _say as say
-from ..._message import Reason
+from ... import _messages as messages
+from ..._reason import Reason
 from ..calendar import Calendar, days_after, read_name
 
 
 def find_respelled(calendar: Calendar, accepted: Calendar | None, recorded: Iterable[str]) -> Reason | None:
     for name in recorded:
         if _would_settle_again(calendar, accepted, name):
-            return say.PERIOD_RESPELLED.reason(name, calendar.first)
+            return messages.PERIOD_RESPELLED.reason(name, calendar.first)
     return None
 
 
@@ -37,9 +37,9 @@ def find_too_many(calendar: Calendar, owed: int, recorded: Iterable[str]) -> Rea
         limit = calendar.catch_up
     elif unreadable := [name for name in recorded if not read_name(name)]:
         limit = 0
-        hint = say.DAYS_UNKNOWN(unreadable[0])
+        hint = messages.DAYS_UNKNOWN(unreadable[0])
     else:
         limit = calendar._recent
     if owed > limit:
-        return say.TOO_MANY_PERIODS.reason(owed, calendar.first, "catch_up", limit, hint)
+        return messages.TOO_MANY_PERIODS.reason(owed, calendar.first, "catch_up", limit, hint)
     return None

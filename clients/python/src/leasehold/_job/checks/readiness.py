@@ -2,8 +2,8 @@
 
 from typing import Any, NamedTuple
 
-from ... import _say as say
-from ..._message import Reason
+from ... import _messages as messages
+from ..._reason import Reason
 from ..calendar import Period
 from ..chunks import Chunk, Part, Work, call_function, require_boolean
 from ..spec import JobSpec
@@ -46,11 +46,11 @@ def check_earlier_job(job: JobSpec, period: Period, driver: Any, expected_digest
     row = JobStore(job.earlier_run_of(period.name)).read_period_in(driver)
     digest = digest_of_finished(row)
     if row.state is PeriodState.CLOSED:
-        return Readiness(say.EARLIER_CLOSED.reason(job.after))
+        return Readiness(messages.EARLIER_CLOSED.reason(job.after))
     if expected_digest is not None and digest != expected_digest:
-        return Readiness(say.EARLIER_STARTED_OVER.reason(job.after), digest)
+        return Readiness(messages.EARLIER_STARTED_OVER.reason(job.after), digest)
     if digest is None:
-        return Readiness(say.EARLIER_UNFINISHED.reason(job.after))
+        return Readiness(messages.EARLIER_UNFINISHED.reason(job.after))
     return Readiness(earlier_digest=digest)
 
 

@@ -5,10 +5,10 @@ import re
 from collections import Counter
 from typing import NamedTuple
 
-from ... import _say as say
+from ... import _messages as messages
 from ..._attempt.checks import Basis, Route
 from ..._db import sql
-from ..._message import Reason
+from ..._reason import Reason
 from ..output.table_usage import bare_names, find_guarded
 from ..spec import JobSpec
 from ..transactions import Transactions
@@ -69,7 +69,7 @@ class ReplicaReadCheck:
         if not tables:
             return None
         remedy = "Read in the job's own database, as with using() or chunk.session. Or watch those rows on the replica"
-        return say.READ_IN_REPLICA.reason(", ".join(sorted(tables)), remedy)
+        return messages.READ_IN_REPLICA.reason(", ".join(sorted(tables)), remedy)
 
 
 def _site_of(driver: object) -> sql.Description:

@@ -4,11 +4,11 @@ from collections.abc import Iterable
 from typing import Any
 
 from ... import _backend
-from ... import _say as say
+from ... import _messages as messages
 from ..._attempt.checks import Basis
 from ..._db import sql
 from ..._db.statements import UNSEEN
-from ..._message import Reason
+from ..._reason import Reason
 from ..output import table_usage
 from ..output.entries import tables_of
 from ..output.table_usage import bare_names, is_user_table
@@ -50,7 +50,7 @@ class TableProtectionCheck:
         if not self._usage.has_all_writes:
             return None
         tables = list(filter(is_user_table, bare_names(updated) - self._usage.writes - self._declared))
-        return say.UPDATED_APART.reason(listed(tables)) if tables else None
+        return messages.UPDATED_APART.reason(listed(tables)) if tables else None
 
     # The following methods run in the transaction of a discard, after the discard itself.
 
@@ -61,7 +61,7 @@ class TableProtectionCheck:
         if discard_usage is None:
             return None
         tables = written - discard_usage.writes
-        return say.UNDISCARDED_WRITE.reason(listed(tables), "a discard function") if tables else None
+        return messages.UNDISCARDED_WRITE.reason(listed(tables), "a discard function") if tables else None
 
     def is_discard_blind(self, driver: Any, discarded: Iterable[str]) -> bool:
         """Whether the server hides what the chunks wrote, and their statements leave room for a missed write."""
@@ -80,7 +80,7 @@ def hint_at_own_change(written: Iterable[str], basis: Basis) -> str:
     if not basis.has_changed_watch:
         return ""
     tables = bare_names(basis.watched_tables()).intersection(written)
-    return say.OWN_CHANGE(listed(tables)) if tables else ""
+    return messages.OWN_CHANGE(listed(tables)) if tables else ""
 
 
 def listed(tables: Iterable[str]) -> str:

@@ -1,8 +1,8 @@
 """Finds a watched query that compares a period's bound with a column, although only one of the two has a time zone."""
 
-from ... import _say as say
+from ... import _messages as messages
 from ..._attempt.checks import Basis
-from ..._message import Reason
+from ..._reason import Reason
 from ..calendar import Period
 from ..spec import JobSpec
 
@@ -11,7 +11,7 @@ def find_misread_bounds(job: JobSpec, period: Period, basis: Basis) -> Reason | 
     query = basis.find_zone_dependent(period.start) if job.calendar else None
     if not query:
         return None
-    return say.ZONE_MISMATCH.reason(
+    return messages.ZONE_MISMATCH.reason(
         "a watched query reads the period's bounds in the session's time zone, so the job may cover other hours than "
         "its period's. For a column without a zone, name the zone of its values in the calendar's column_zone, and "
         f"pass each bound with replace(tzinfo=None). For any other, pass it as it is: {query}"

@@ -2,10 +2,10 @@
 
 from collections.abc import Callable
 
-from ... import _say as say
+from ... import _messages as messages
 from ..._attempt.attempt import Attempt
 from ..._link.kafka import log
-from ..._message import Reason
+from ..._reason import Reason
 from ..calendar import Period
 from ..output.table_usage import bare_names
 from ..spec import JobSpec
@@ -52,7 +52,7 @@ class Warnings:
             with self._transactions.on_driver() as driver:
                 change = input_count.find_change(self._job, self._period.name, driver, own_writes)
         except Exception as error:
-            log.warning(say.INPUT_UNCOUNTED(self._attempt, self._job.after, error))
+            log.warning(messages.INPUT_UNCOUNTED(self._attempt, self._job.after, error))
             return []
         self.add(change)
         return [str(change)] if change else []
@@ -64,7 +64,7 @@ class Warnings:
             self._check_tables(TableProtectionCheck(self._job, note))
         except Exception as error:
             self.has_failed_check = True
-            log.warning(say.TABLES_UNCHECKED(self._attempt, error))
+            log.warning(messages.TABLES_UNCHECKED(self._attempt, error))
 
     def _check_tables(self, protection: TableProtectionCheck) -> None:
         basis = self._attempt.basis
@@ -74,10 +74,10 @@ class Warnings:
         # but is no doubt, because a doubt would hold the releases of jobs that rely on that.
         watched_in_name = unprotected & bare_names(basis.watched_names())
         if watched_in_name:
-            self._report(say.WATCHED_IN_NAME_ONLY(listed(watched_in_name)))
+            self._report(messages.WATCHED_IN_NAME_ONLY(listed(watched_in_name)))
         misread_bounds = time_zone.find_misread_bounds(self._job, self._period, basis)
         self.add(updated_apart)
         if unwatched := unprotected - watched_in_name:
-            self.add(say.UNPROTECTED_READ.reason(listed(unwatched)))
+            self.add(messages.UNPROTECTED_READ.reason(listed(unwatched)))
         self.add(misread_bounds)
         self.add(self._replica_reads.find(self._job, basis, self._transactions))

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import timedelta
 from typing import Any, NamedTuple
 
-from ... import _say as say
+from ... import _messages as messages
 from ..calendar import Calendar, Period, read_name
 from . import model_columns
 from .table_usage import bare_name, bare_names
@@ -106,7 +106,7 @@ def _parse_entry(entry: str, earlier: Iterable[OutputEntry]) -> OutputEntry:
     parent = Name(target[:-1])
     parent_rows = condition_in(earlier, parent) if parent.parts else []
     if not parent_rows:
-        raise ValueError(say.OUTPUT_WITHOUT_PARENT(repr(entry)))
+        raise ValueError(messages.OUTPUT_WITHOUT_PARENT(repr(entry)))
     parent_keys: Sql = ["SELECT ", Name(target), " FROM ", parent, " WHERE ", *parent_rows]
     return OutputEntry(table, None, [column, " IN (", *parent_keys, ")"])
 
@@ -117,7 +117,7 @@ def parse_kept(entries: Sequence[str], kept: str) -> KeptRows:
         table = Name(_NAME.findall(match["path"]))
         if of_period := condition_in(parse(entries).values(), table):
             return KeptRows(table, of_period, match["where"] or "1 = 1")
-    raise ValueError(say.KEEP_INVALID(repr(kept)))
+    raise ValueError(messages.KEEP_INVALID(repr(kept)))
 
 
 def condition_in(entries: Iterable[OutputEntry], table: Name) -> Sql:
@@ -197,4 +197,4 @@ def _entry_of_column(attribute: Any, earlier: list[str]) -> str:
 
 
 def _invalid(entry: str) -> ValueError:
-    return ValueError(say.OUTPUT_INVALID(repr(entry), ", :".join(_VALUES)))
+    return ValueError(messages.OUTPUT_INVALID(repr(entry), ", :".join(_VALUES)))

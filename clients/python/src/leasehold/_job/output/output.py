@@ -5,9 +5,9 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Any
 
-from ... import _say as say
+from ... import _messages as messages
 from ..._db import sql
-from ..._message import Reason
+from ..._reason import Reason
 from ..calendar import Period
 from .entries import Name, OutputEntry, Sql, Value, label_of, parse, parse_kept, values_of
 
@@ -60,7 +60,7 @@ class Output:
             mark = f"CASE WHEN ({kept.condition}\n) THEN 1 END"
             marked: Sql = [f"SELECT {mark} AS kept FROM ", kept.table, " WHERE ", *kept.of_period, lock]
             if count := int(self.execute(driver, ["SELECT count(kept) FROM (", *marked, ") marked"])[0][0]):
-                return say.MUST_KEEP.reason(count, label_of(text))
+                return messages.MUST_KEEP.reason(count, label_of(text))
         return None
 
     def delete(self, driver: Any) -> None:

@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from typing import Any, NamedTuple
 
 from ... import _backend
-from ... import _say as say
+from ... import _messages as messages
 from ..._db import sql
 from ..._db.statements import UNSEEN
 from ..._link.kafka import log
@@ -165,6 +165,6 @@ def _log_once(job: str, remedy: str | None) -> None:
         return
     _warned_jobs.add(job)
     if remedy:
-        log.warning(say.TABLES_UNSEEN(job, f": {remedy}"))
+        log.warning(messages.TABLES_UNSEEN(job, f": {remedy}"))
     else:
-        log.info(say.TABLES_UNSEEN(job, ""))
+        log.info(messages.TABLES_UNSEEN(job, ""))

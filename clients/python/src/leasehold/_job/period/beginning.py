@@ -3,9 +3,9 @@
 from dataclasses import replace
 
 from ... import _backend
-from ... import _say as say
+from ... import _messages as messages
 from ..._link.kafka import log
-from ..._message import Reason
+from ..._reason import Reason
 from ..checks import readiness
 from ..rules import period_decision
 from ..rules.period_decision import Action, Fact
@@ -40,7 +40,7 @@ class PeriodBeginning:
         plan = rows[PERIOD].plan
         has_begun = plan.exists or bool(part_rows_in(rows))
         if job.is_release and has_begun and not plan.is_release:
-            raise Blocked(say.SENT_BY_EARLIER_CODE.reason())
+            raise Blocked(messages.SENT_BY_EARLIER_CODE.reason())
         return rows
 
     def begin(self, rows: dict[str, JobRow]) -> bool:
@@ -102,7 +102,7 @@ class PeriodBeginning:
         held = self._held
         log.info("%s continues after %s", held.run, held.record.describe_progress())
         if held.basis.compares_at_close and held.digests.have_guarded_rows_changed(row.basis):
-            held.warnings.after_finish.append(say.ROWS_UNCOMPARED())
+            held.warnings.after_finish.append(messages.ROWS_UNCOMPARED())
         held.warnings.add(held.record.note.repetition)
         # A completion that was never confirmed may have left these, for options that the job no longer declares.
         plan = replace(row.plan, seal=None, is_seal_checked=False, seal_fault=None, doctor_codes=[])

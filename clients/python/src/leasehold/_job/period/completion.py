@@ -2,10 +2,10 @@
 
 from typing import NamedTuple
 
-from ... import _say as say
+from ... import _messages as messages
 from ..._attempt.checks import Check
 from ..._errors import BasisChanged, NotCommitted
-from ..._message import Reason
+from ..._reason import Reason
 from ..loop import chunk_transaction
 from ..rules.period_decision import Action, Cause, Fact
 from ..store.job_row import PeriodState
@@ -59,8 +59,8 @@ class PeriodCompletion:
             verdict = held.basis.verdict([Check.CLOSE])
         if verdict == "changed":
             held.mark_to_start_over(is_outdated=True)
-            raise BasisChanged.of(held.run, say.CHANGED_WITHOUT_TRIGGER())
+            raise BasisChanged.of(held.run, messages.CHANGED_WITHOUT_TRIGGER())
         if verdict is None:
-            raise NotCommitted(say.ROWS_NOT_COMPARED(held.run))
+            raise NotCommitted(messages.ROWS_NOT_COMPARED(held.run))
         with held.transactions.on_driver() as driver:
             held.store.update_period(driver, new_state)

@@ -2,9 +2,9 @@
 
 from dataclasses import replace
 
-from ... import _say as say
+from ... import _messages as messages
 from ..._link.kafka import log
-from ..._message import Reason
+from ..._reason import Reason
 from ..._wire import reason_of
 from ..checks import doctor, late_changes, paid_marks, readiness
 from ..chunks import Work, call_function, require_boolean
@@ -60,7 +60,7 @@ class CompletionTransaction:
         sealed = SealedRows(self._driver, held.label, self.plan, held.period)
         fault = find_fault(sealed)
         if fault:
-            log.error(say.UNSENDABLE(f"{held.run} cannot be released, because it", fault))
+            log.error(messages.UNSENDABLE(f"{held.run} cannot be released, because it", fault))
         self.plan = replace(self.plan, seal=sealed.digest(), is_seal_checked=True, seal_fault=fault)
 
     def _run_check(self, name: str, check: Work) -> None:
@@ -94,9 +94,9 @@ class CompletionTransaction:
             if lost_marks := paid_marks.describe_loss(self._driver, held.label, plan):
                 plan = replace(plan, lost_marks=lost_marks)
         if plan.started_over_blind:
-            doubts.append(say.BLIND_START_OVER())
+            doubts.append(messages.BLIND_START_OVER())
         if warnings.has_failed_check:
-            doubts.append(say.PROTECTION_UNCHECKED())
+            doubts.append(messages.PROTECTION_UNCHECKED())
         distinct_doubts = list(dict.fromkeys(map(reason_of, doubts)))
         self.plan = replace(plan, doubts=distinct_doubts)
 

@@ -2,10 +2,10 @@
 
 from typing import NamedTuple, NoReturn
 
-from ... import _say as say
+from ... import _messages as messages
 from ..._errors import BasisChanged, CheckFailed, LeaseError, Unsendable, did_not_begin
 from ..._link.kafka import log
-from ..._message import Reason
+from ..._reason import Reason
 from ..checks.table_protection import hint_at_own_change
 from ..result import published_result
 from ..rules import failure_decision
@@ -40,7 +40,7 @@ class PeriodEnding:
     def fail_without_record(self, known_to_coordinator: str) -> NoReturn:
         """Fails the run for good, because only an operator can tell whether the output was lost with the record."""
         held = self._held
-        reason = say.RECORD_LOST.reason(known_to_coordinator)
+        reason = messages.RECORD_LOST.reason(known_to_coordinator)
         try:
             held.store.take_over(held.transactions)
             held.mark_to_start_over()
@@ -53,7 +53,7 @@ class PeriodEnding:
             return [plan.lost_marks] if plan.lost_marks else []
         reports = list(self._held.warnings.after_finish)
         if plan.started_over_blind:
-            reports.append(say.BLIND_START_OVER())
+            reports.append(messages.BLIND_START_OVER())
         return reports + plan.input_doubts
 
 

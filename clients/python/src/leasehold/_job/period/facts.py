@@ -2,8 +2,8 @@
 
 from collections.abc import Mapping
 
-from ... import _say as say
-from ..._message import Reason
+from ... import _messages as messages
+from ..._reason import Reason
 from ..checks.basis_digests import BasisDigests
 from ..checks.readiness import Readiness
 from ..output.entries import label_of
@@ -66,9 +66,9 @@ class PeriodFacts:
         if filled:
             count = counts[filled[0]]
             rows = "1 row" if count == 1 else f"{count} rows"
-            self.add(Fact.ROWS, say.FOREIGN_ROWS.reason(label_of(filled[0]), rows))
+            self.add(Fact.ROWS, messages.FOREIGN_ROWS.reason(label_of(filled[0]), rows))
         elif note.has_written and not any(note.row_counts.values()):
-            self.add(Fact.UNSEEN, say.OUTPUT_UNSEEN(", ".join(map(label_of, counts))))
+            self.add(Fact.UNSEEN, messages.OUTPUT_UNSEEN(", ".join(map(label_of, counts))))
         expected = self._plan.row_counts or self._counts_of_latest_step() or note.row_counts
         if loss := find_loss(expected, counts):
             self.add(Fact.GONE, loss)
@@ -95,18 +95,18 @@ class PeriodFacts:
     def _add_mark_to_start_over(self) -> None:
         have_parts_ended = bool(self._part_rows) and all(row.has_ended for row in self._part_rows.values())
         if self._plan.is_outdated:
-            self.add(Fact.MIXED, say.CHANGED_WHILE_RUNNING())
+            self.add(Fact.MIXED, messages.CHANGED_WHILE_RUNNING())
             self.add(Fact.OUTDATED)
         elif have_parts_ended and not self._plan.exists:  # `leasectl start-over` removes the plan.
             self.add(Fact.MIXED, "an operator has started it over")
             self.add(Fact.OUTDATED)
         else:
-            self.add(Fact.MIXED, say.MARKED_TO_DISCARD())
+            self.add(Fact.MIXED, messages.MARKED_TO_DISCARD())
 
     def _add_version(self) -> None:
         stored, own = self._plan.version, self._job.version
         if own > stored:
-            self.add(Fact.NEWER, say.VERSION_CHANGED(stored, own))
+            self.add(Fact.NEWER, messages.VERSION_CHANGED(stored, own))
         elif own < stored:
             advice = "to go back to that for good, use leasectl start-over"
             self.add(Fact.OLDER, f"version {stored} has begun it, and this host has version {own} ({advice})")

@@ -2,9 +2,9 @@
 
 from typing import NoReturn
 
-from ... import _say as say
+from ... import _messages as messages
 from ..._errors import BasisChanged, CheckFailed
-from ..._message import Reason
+from ..._reason import Reason
 from ..._run import Run
 from ..rules.period_decision import Action, Cause
 from ..spec import JobSpec
@@ -61,5 +61,5 @@ class HaltSignal:
         if cause is Cause.KEPT:  # That reason has its own advice.
             raise BasisChanged.of(self._run, reason)
         self.block_reason = f"{reason.text}, after {self._record.describe_progress()}"
-        advice = say.BASIS_CHANGED_AFTER_SENDING if self._job.after else say.BASIS_CHANGED
+        advice = messages.BASIS_CHANGED_AFTER_SENDING if self._job.after else messages.BASIS_CHANGED
         raise BasisChanged.of(self._run, advice.reason(self.block_reason))

@@ -2,7 +2,7 @@
 
 import re
 
-from ... import _say as say
+from ... import _messages as messages
 from ..output.entries import Name, Sql, expression_of, joined
 from ..result import TOTALS_MAX
 from .amount_formula import AmountFormula, Term
@@ -39,7 +39,7 @@ def find_fault(sealed: SealedRows) -> str | None:
     formula = AmountFormula(sealed.amount)
     columns = {name.lower(): Name([f'"{name}"']) for name in sealed.read_column_names()}
     if formula.sums_other_payees(sealed.columns.table, columns, AmountFormula(sealed.columns.payee)):
-        return say.AMOUNT_OF_OTHERS()
+        return messages.AMOUNT_OF_OTHERS()
     if fault := _find_faulty_payment(sealed):
         return fault
     if not sealed.is_aggregate:
@@ -55,17 +55,17 @@ def find_fault(sealed: SealedRows) -> str | None:
 def fault_of_payment(payee: str | None, amount: str | None, times_listed: int = 1) -> str | None:
     """Describes why one line of the sealed list cannot be sent."""
     if not payee:
-        return say.PAYEE_MISSING(amount)
+        return messages.PAYEE_MISSING(amount)
     if not _PAYEE.fullmatch(payee) or len(payee.encode()) > PAYEE_BYTES:
-        return say.PAYEE_UNUSABLE(_excerpt(payee), PAYEE_BYTES)
+        return messages.PAYEE_UNUSABLE(_excerpt(payee), PAYEE_BYTES)
     if times_listed == 0:
-        return say.PAYEE_UNLISTED(payee)
+        return messages.PAYEE_UNLISTED(payee)
     if times_listed > 1:
-        return say.PAYEE_REPEATED(times_listed, payee)
+        return messages.PAYEE_REPEATED(times_listed, payee)
     if amount is None:
-        return say.AMOUNT_MISSING(payee)
+        return messages.AMOUNT_MISSING(payee)
     if not _AMOUNT.fullmatch(amount) or len(amount) > AMOUNT_CHARACTERS:
-        return say.AMOUNT_INVALID(_excerpt(amount), payee)
+        return messages.AMOUNT_INVALID(_excerpt(amount), payee)
     return None
 
 
@@ -77,11 +77,11 @@ def _find_unusable_currency(sealed: SealedRows) -> str | None:
     currencies = sealed.execute([*query, " GROUP BY ", *sealed.exact(currency), f" LIMIT {TOTALS_MAX + 1}"])
     for code, first_payee in currencies:
         if not _CURRENCY.fullmatch(code or ""):
-            return say.CURRENCY_UNUSABLE(_excerpt(code or ""), first_payee)
+            return messages.CURRENCY_UNUSABLE(_excerpt(code or ""), first_payee)
         # An empty payee sorts first. The later checks would miss it, because its key still has the currency.
         if first_payee is not None and not _PAYEE.fullmatch(first_payee):
             return fault_of_payment(first_payee, None)
-    return say.CURRENCIES_MANY(TOTALS_MAX) if len(currencies) > TOTALS_MAX else None
+    return messages.CURRENCIES_MANY(TOTALS_MAX) if len(currencies) > TOTALS_MAX else None
 
 
 def _find_lost_digits(sealed: SealedRows) -> str | None:
@@ -93,7 +93,7 @@ def _find_lost_digits(sealed: SealedRows) -> str | None:
     if not rounded:
         return None
     value, payee, text = rounded[0]
-    return say.AMOUNT_ROUNDED(value, payee, text)
+    return messages.AMOUNT_ROUNDED(value, payee, text)
 
 
 def _find_faulty_payment(sealed: SealedRows) -> str | None:
@@ -121,7 +121,7 @@ def _find_row_without_amount(sealed: SealedRows, formula: AmountFormula, columns
         lacks_amount = joined(" AND ", [_lacks_term(term, columns) for term in formula.terms])
     query: Sql = ["SELECT ", *sealed.as_text(sealed.payee), *sealed.from_rows, " AND (", *lacks_amount, ") LIMIT 1"]
     payees = sealed.execute(query)
-    return say.TERM_MISSING(payees[0][0]) if payees else None
+    return messages.TERM_MISSING(payees[0][0]) if payees else None
 
 
 def _lacks_term(term: Term, columns: dict[str, Name]) -> Sql:
@@ -140,7 +140,7 @@ def _find_ambiguous_column(sealed: SealedRows, formula: AmountFormula, columns: 
     for name in sorted(formula.bare_names & columns.keys()):
         if difference := _find_difference(sealed, sealed.as_text(columns[name])):
             payee, lowest, highest = difference
-            return say.COLUMN_BARE(_excerpt(lowest), _excerpt(highest), name, payee)
+            return messages.COLUMN_BARE(_excerpt(lowest), _excerpt(highest), name, payee)
     return None
 
 
@@ -154,7 +154,7 @@ def _find_mixed_currencies(sealed: SealedRows, formula: AmountFormula) -> str | 
         has_currency_name = any(_CURRENCY_COLUMN.fullmatch(name) for name in names)
         if difference := _find_difference(sealed, value, only_currency_codes=not has_currency_name):
             payee, lowest, highest = difference
-            return say.CURRENCIES_MIXED(_excerpt(lowest), _excerpt(highest), payee, column)
+            return messages.CURRENCIES_MIXED(_excerpt(lowest), _excerpt(highest), payee, column)
     return None
 
 

@@ -1,6 +1,6 @@
 """Tells a job's database from a copy of it. A restored dump keeps the identity, which commands call `place`."""
 
-from ... import _say as say
+from ... import _messages as messages
 from ..._db import sql
 from ..._link.kafka import log
 from ..transactions import Transactions
@@ -21,5 +21,5 @@ def find(transactions: Transactions) -> str | None:
             query = _QUERIES.get(sql.dialect(driver))
             return str(sql.text_of(sql.rows(driver, query)[0][0])) if query else None
     except Exception as error:
-        log.warning(say.PLACE_UNKNOWN(error))
+        log.warning(messages.PLACE_UNKNOWN(error))
         return None

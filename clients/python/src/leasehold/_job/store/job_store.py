@@ -7,7 +7,7 @@ import dataclasses
 from collections.abc import Iterable
 from typing import Any
 
-from ... import _say as say
+from ... import _messages as messages
 from ..._db import sql
 from ..._errors import LeaseLost, NotCommitted
 from ..._wire import fields
@@ -129,7 +129,7 @@ class JobStore:
     def advance(self, driver: Any, part: str, last: JobRow, following: JobRow) -> None:
         """Records a chunk. Raises unless the part's row is still `last`, as it was when the chunk began."""
         if not self._delete(driver, self._marker_of(part, last)):
-            raise NotCommitted(say.CHUNK_AFTER_ROLLBACK(self._run))
+            raise NotCommitted(messages.CHUNK_AFTER_ROLLBACK(self._run))
         values = {"state": following.state.value, "last_position": following.position, "basis": following.basis}
         self._update(driver, part, values, f" AND commits = {last.commits}")
 
@@ -198,4 +198,4 @@ class JobStore:
             raise self._taken_over()
 
     def _taken_over(self) -> LeaseLost:
-        return LeaseLost(say.RECORD_TAKEN_OVER(self._run, self._fence, self._table))
+        return LeaseLost(messages.RECORD_TAKEN_OVER(self._run, self._fence, self._table))

@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
-from ..._message import Reason
+from ..._reason import Reason
 from ..._wire import fields, parse_object
 from ..output.output import Counts
 from ..output.table_usage import TableUsage

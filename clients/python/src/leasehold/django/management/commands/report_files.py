@@ -5,7 +5,7 @@ from argparse import ArgumentParser
 from typing import Any
 
 from leasehold import Deleter
-from leasehold import _say as say
+from leasehold import _messages as messages
 from leasehold._files.short_report import shorten
 from leasehold.django import _files
 from leasehold.django.management import FileCommand
@@ -32,7 +32,7 @@ class Command(FileCommand):
             if options["noinput"] or not (sys.stdin and sys.stdin.isatty() and self.stderr.isatty()):
                 return True
             self.stdout.flush()
-            self.stderr.write(say.QUEUE_QUESTION(count), style_func=str, ending=" ")
+            self.stderr.write(messages.QUEUE_QUESTION(count), style_func=str, ending=" ")
             self.stderr.flush()
             return sys.stdin.readline().strip().lower() in ("y", "yes")
 

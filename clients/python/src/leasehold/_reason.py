@@ -1,4 +1,4 @@
-"""The types of the catalogue's messages. _say.py has the messages themselves."""
+"""The types of the catalogue's messages. _messages.py has the messages themselves."""
 
 import re
 from dataclasses import dataclass
@@ -59,8 +59,3 @@ def shorten(printed: str, limit: int) -> str:
     text = Reason.parse(printed).text
     ending = printed.removeprefix(text)
     return text[: limit - len(ending)] + ending
-
-
-def split(printed: str) -> tuple[str, str | None]:
-    reason = Reason.parse(printed)
-    return reason.text, reason.code

@@ -1,6 +1,6 @@
 """Written by tools/findings/generate.py from findings/. Do not edit."""
 
-from ._message import Message
+from ._reason import Message
 
 NAME_TAKEN = Message("name_taken", "the name {0} belongs to a job in the database {1}, and {2} has no record of that job. If it is a copy, such as staging, stop its job, which would pay again under any name. Give this job another name only if it is another application's. If the other job is gone for good, free its name with leasectl retire")
 SUCCESSOR_MISSING = Message("successor_missing", "its row now names {0}, which the store does not have")
