@@ -10,7 +10,7 @@ from .._job.store.job_row import PeriodState
 from .._job.store.job_store import JobStore
 from .._job.store.schema import create_table
 from .._job.transactions import Transactions
-from . import tables
+from . import tables, transfer_columns
 
 
 class ReleasePreparation:
@@ -43,7 +43,7 @@ class ReleasePreparation:
         """If the login may not create them, one error has all the statements, so that a DBA is asked only once."""
         refusals = []
         existing = set[str]()
-        for table, columns in tables.COLUMNS.items():
+        for table, columns in transfer_columns.COLUMNS.items():
             if table == "return" and "transfer" in existing:
                 continue  # The tables may be those of release 0.6.0, which only `leasectl apply` extends.
             try:

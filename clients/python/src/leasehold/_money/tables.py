@@ -11,23 +11,12 @@ from .._job.store.release_note import ReleaseNote
 from .states import State
 from .transfer_row import NOTICE_ID_CHARACTERS, ReturnNotice, TransferRow
 
-COLUMNS = {
-    "due": "run varchar(300), seal varchar(64), payee varchar(200), amount varchar(50) NOT NULL, "
-    "PRIMARY KEY (run, seal, payee)",
-    "transfer": "run varchar(300), payee varchar(200), state varchar(10) NOT NULL, amount varchar(50) NOT NULL, "
-    "fence bigint NOT NULL, key_number int NOT NULL, sends int NOT NULL, failures int NOT NULL, receipt varchar(500), "
-    "detail varchar(1000), resolved_by varchar(1000), generation bigint NOT NULL DEFAULT 0, currency varchar(12), "
-    "payment int NOT NULL DEFAULT 1, keyed_at bigint, verdict varchar(14), noticed int NOT NULL DEFAULT 0, "
-    "PRIMARY KEY (run, payee)",
-    "return": "run varchar(300), payee varchar(200), payment int, receipt varchar(200), reason varchar(1000) NOT NULL, "
-    "noticed_by varchar(1000), sequel varchar(10), PRIMARY KEY (run, payee, payment, receipt)",
-}
 _OLD_COLUMNS = TransferRow._fields[: TransferRow._fields.index("currency")]
 _CLOCKS = {sql.POSTGRESQL: "SELECT extract(epoch FROM clock_timestamp())", sql.MYSQL: "SELECT UNIX_TIMESTAMP()"}
 
 
 def name_of(table: str) -> str:
-    """Returns the whole name of a table in COLUMNS. The test kit has its own tables."""
+    """Returns the whole name of a table in transfer_columns.py. The test kit has its own tables."""
     return job_table.name().removesuffix("job") + table
 
 

@@ -31,18 +31,6 @@ public class TransferTables {
     public static final int PAGE = 1000;
     static final int RECEIPT_CHARACTERS = 500;
     static final int DETAIL_CHARACTERS = 1000;
-    private static final Map<String, String> COLUMNS = Map.of(
-            "leasehold_due", "run varchar(300), seal varchar(64), payee varchar(200), amount varchar(50) NOT NULL, "
-                    + "PRIMARY KEY (run, seal, payee)",
-            "leasehold_transfer", "run varchar(300), payee varchar(200), state varchar(10) NOT NULL, "
-                    + "amount varchar(50) NOT NULL, fence bigint NOT NULL, key_number int NOT NULL, "
-                    + "sends int NOT NULL, failures int NOT NULL, receipt varchar(500), detail varchar(1000), "
-                    + "resolved_by varchar(1000), generation bigint NOT NULL DEFAULT 0, currency varchar(12), "
-                    + "payment int NOT NULL DEFAULT 1, keyed_at bigint, verdict varchar(14), "
-                    + "noticed int NOT NULL DEFAULT 0, PRIMARY KEY (run, payee)",
-            "leasehold_return", "run varchar(300), payee varchar(200), payment int, receipt varchar(200), "
-                    + "reason varchar(1000) NOT NULL, noticed_by varchar(1000), sequel varchar(10), "
-                    + "PRIMARY KEY (run, payee, payment, receipt)");
     private static final List<String> FIELDS = List.of("state", "amount", "fence", "key_number", "sends", "failures",
             "receipt", "detail", "generation", "currency", "payment", "keyed_at", "verdict");
     private static final String OF_COPY = " FROM leasehold_due WHERE run = ? AND seal = ?";
@@ -68,7 +56,7 @@ public class TransferTables {
 
     /** Returns the columns of each table, by the table's name. */
     public Map<String, String> definitions() {
-        return COLUMNS;
+        return TransferColumns.BY_TABLE;
     }
 
     /** Copies the query's payees and amounts. Returns a query that reads the copy. */
