@@ -74,6 +74,16 @@ def test_find__can_neither_refuse_a_transfer_nor_change_its_key(released, error)
     assert (released.send(find=find), stored(released, "state, key_number, sends")) == ("", ["unsent", 0, 0])
 
 
+@pytest.mark.parametrize("find", [None, False])
+def test_lost_answer__is_not_repeated_without_a_lookup(released, find):
+    def lose_answer(transfer):
+        released.bank.append(transfer)
+        raise TimeoutError
+
+    released.send(lose_answer, find=find)
+    assert (released.send(find=find), stored(released, "state")) == ("ann=70", ["undecided"])
+
+
 def test_record_that_changes_during_the_call__is_not_overwritten(released):
     def send(_):
         released.query("UPDATE leasehold_test_transfer SET state = 'undecided'")

@@ -65,6 +65,7 @@ class Sender:
         if self._database is None:
             raise ValueError("a Sender needs the database of its job: pass database=")
         check_source(self._database)
+        find = find or None  # False, as from `has_lookup and find`, must not count as a lookup that finds nothing.
         functions = [send, *filter(None, (find, hold, record, returned))]
         if not all(map(callable, functions)):
             raise TypeError("a Sender's send, find, hold, record and returned are functions")
