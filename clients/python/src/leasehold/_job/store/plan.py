@@ -1,7 +1,7 @@
 """A period's plan: what its job has declared, and what its attempts have found. Only this module knows its JSON.
 
 Other clients, other releases and leasectl read the same JSON, so a key never changes. To store something new, add a
-field to `Plan` and its key to `_KEYS`.
+field to `Plan` and its key to `_KEYS`. `JobSpec.declare_in` fills the fields that a job declares.
 """
 
 import json
