@@ -237,6 +237,14 @@ static bool read_failure(struct reading *reading, const struct member *member, c
     return true;
 }
 
+/* The description of a job's database is any text. It is cleaned like a reason, because reports show it. */
+static bool read_database(struct reading *reading, const struct member *member, const json_t *value) {
+    struct slice text;
+    if (!event_take_text(value, &text))
+        return REFUSE(reading, member, EVENT_WRONG_TYPE, "must be a JSON string");
+    return read_failure(reading, member, value);
+}
+
 /* Cleans and cuts the text instead of refusing it, because a refused renewal would cost the lease. */
 static bool read_progress(struct reading *reading, const struct member *member, const json_t *value) {
     enum { PROGRESS_MAX = 200 }; /* characters: it is shown in a table */
@@ -494,7 +502,7 @@ static const struct member report_members[] = {
     {"late_ms", read_integer, false, AT(calendar.late_ms), 0, LEASE_EXPECT_MS_MAX},
     {"after", read_job, false, AT(calendar.after), 0, 0},
     {"highest_fence", read_integer, false, AT(calendar.highest_fence), 0, LEASE_FENCE_MAX},
-    {"place", read_failure, false, AT(calendar.place), 0, 0},
+    {"place", read_database, false, AT(calendar.place), 0, 0},
     {"approve_ms", read_integer, false, AT(calendar.approve_ms), 0, LEASE_EXPECT_MS_MAX},
 };
 static const struct member announce_members[] = {
