@@ -110,13 +110,16 @@ CREATE OR REPLACE VIEW lease.run_problems AS
             AND (x.kind, x.job, x.code) = (g.kind, g.job, g.code) ORDER BY x.lease LIMIT 10000) r
     LEFT JOIN owed o ON o.kind = r.kind AND o.lease = r.lease
     LEFT JOIN lease.follower c ON c.kind = r.kind AND c.job = r.job
-    LEFT JOIN LATERAL (SELECT x.state = 'cancelled' FROM lease.period_history x
-                        WHERE r.code = 'changed' AND x.lease = r.lease AND x.kind = r.kind LIMIT 1) h (is_closed) ON true
+    -- A doubt rules out a choice even after its dismissal, because a redo would still repeat what the discard leaves.
+    LEFT JOIN LATERAL (SELECT x.state = 'cancelled', ARRAY(SELECT jsonb_array_elements_text(x.result -> 'doubts'))
+                         FROM lease.period_history x
+                        WHERE r.code = 'changed' AND x.lease = r.lease AND x.kind = r.kind LIMIT 1) h (is_closed, doubts) ON true
    CROSS JOIN LATERAL (SELECT lease.without_finding(m), lease.finding_in(m) FROM unnest(r.other_causes || r.cause) m) f (cause, code)
    CROSS JOIN lease.remedy_of(CASE WHEN r.code NOT IN ('unprotected', 'left') THEN f.code END,
          CASE r.code WHEN 'changed' THEN '{settled_later,redo}' WHEN 'foreign' THEN '{rows_have_paid,delete_rows}'
                      WHEN 'blocked' THEN '{see_history}' WHEN 'unprotected' THEN '{hide}' WHEN 'unprepared' THEN '{set_up,retire}'
-                     ELSE '{follow,paid_elsewhere,abandon}' END::text[], r.other_causes || r.cause, c.after IS NOT NULL) m (remedy)
+                     ELSE '{follow,paid_elsewhere,abandon}' END::text[],
+         r.other_causes || r.cause || h.doubts, c.after IS NOT NULL) m (remedy)
    WHERE r.code <> 'waiting'
       OR coalesce(r.late_at <= statement_timestamp(), o.is_late, r.since < statement_timestamp() - interval '12 hours')
          -- A follower is not late while its earlier job works on the period or is listed for a failed attempt at it,

@@ -1,6 +1,8 @@
 # ctest: LABEL sql TIMEOUT 300 TAKES 3
 """Each finding of a period is listed with its own code and choices."""
 
+import json
+
 import pytest
 
 from calendar_commands import LAST, MIDDLE, OLD, act, period, report
@@ -33,9 +35,27 @@ def test_blind_start_over__is_never_offered_a_redo(lane, reasons):
         lane.query("SELECT advice, command FROM lease.run_problems WHERE lease = %s", (OLD,))
     )
     assert lane.value("SELECT count(*) FROM lease.watched_state WHERE first_label = %s", (f"settlement/{OLD}",)) == 1
-    lane.decide(act("dismiss"))
+
+
+@pytest.mark.parametrize("is_sealed", [False, True])
+@pytest.mark.parametrize(
+    ("doubt", "remedy"),
+    [
+        ("blind_start_over", ["settled_later"]),
+        ("undiscarded_write", ["settled_later"]),
+        ("replay_differs", ["settled_later"]),
+        ("items_skipped", ["settled_later", "redo"]),
+    ],
+)
+def test_dismissed_doubt__still_rules_out_a_redo_that_would_repeat_a_write(lane, is_sealed, doubt, remedy):
+    cause = f"a cause [{doubt}]"
+    result = {"doubts": [cause], "seal": "a" * 64 if is_sealed else None}
+    lane.decide(lane.grant_of(period()).says("finish", payload=json.dumps(result)))
+    if not is_sealed:
+        lane.decide(report(code="changed", why=cause))
+    assert lane.outcomes(act("dismiss", code="doubts" if is_sealed else doubt)) == "dismissed"
     lane.decide(report(code="changed", why=LATE))
-    assert listed(lane) == {"late_rows": ("late_change", ["settled_later", "redo"])}
+    assert listed(lane) == {"late_rows": ("late_change", remedy)}
 
 
 def advised_dismissal(lane, code):
