@@ -123,15 +123,18 @@ static void report_doubts(void *context, const struct app_row *row) {
                 "row the old name back",
                 row->values[0], row->values[1]);
     buf_appendf(&list, "leasectl outbox fate %s --fate kept --app-database URL", search->kind);
-    buf_appendf(&recheck, "%s AND kind = '%s' AND due_at < '5000-01-01' AND payload %s",
-                search->is_mysql
-                    ? "UPDATE leasehold_outbox SET due_at = UTC_TIMESTAMP(6) WHERE is_sent = 0"
-                    : "SELECT lease_outbox.enqueue(kind, name) FROM lease_outbox.item WHERE serial IS NULL",
+    /* MySQL locks each row that it reads, so its statement leaves out the purges of later days. */
+    buf_appendf(&recheck, "%s AND kind = '%s' AND payload %s",
+                search->is_mysql ? "UPDATE leasehold_outbox FORCE INDEX (by_time) SET due_at = UTC_TIMESTAMP(6) "
+                                   "WHERE is_sent = 0 AND due_at < UTC_TIMESTAMP(6) + INTERVAL 25 HOUR"
+                                 : "SELECT lease_outbox.enqueue(kind, name) FROM lease_outbox.item "
+                                   "WHERE serial IS NULL AND due_at < now() + interval '25 hours'",
                 search->kind, OUTBOX_IS_RECHECK);
     struct app_problem problem = {
         "successor_missing", search->kind, buf_text(&cause),
         .choices = {{"to list the kept files with their reasons", buf_text(&list), NULL},
-                    {"once they are repaired, to check them now instead of within a day", buf_text(&recheck), NULL}}};
+                    {"once they are repaired, to check them now instead of within a day; use the application's login",
+                     buf_text(&recheck), NULL}}};
     search->report(search->context, &problem);
     buf_release(&cause);
     buf_release(&list);
