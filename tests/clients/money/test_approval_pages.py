@@ -30,7 +30,7 @@ def read_an_unprotected_table(shop, framework):
         edit(shop.source / "shop/jobs.py", "    sellers = ", "    Approval.objects.count()\n    sellers = ")
     else:
         read = 'job.connection().createStatement().execute("SELECT count(*) FROM approval");'
-        edit(shop.source / "src/main/java/shop/Royalties.java", "List<Earnings> page", f"{read} List<Earnings> page")
+        edit(shop.source / "src/main/java/shop/Royalties.java", "List<Long> page", f"{read} List<Long> page")
 
 
 def log_in(browser, shop, name):
