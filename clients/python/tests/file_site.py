@@ -1,5 +1,6 @@
 """An application with a real folder, a SQLite database and the test kit, for the tests of a Deleter."""
 
+import fnmatch
 import os
 import sqlite3
 
@@ -30,7 +31,8 @@ class FileSite:
 
     def new_deleter(self, in_use=None, **options):
         columns = leasehold.Columns("document.file", leasehold.Column("document.body", contains=True), keep="logo*")
-        return leasehold.Deleter(in_use or columns, self.store, database=self.connect, quarantine=DAY, **options)
+        options = {"database": self.connect, "quarantine": DAY} | options
+        return leasehold.Deleter(in_use or columns, self.store, **options)
 
     def with_links(self):
         """Adds the file and the links of paths.txt."""
@@ -45,7 +47,7 @@ class FileSite:
         for file in files:
             name = file.lstrip("+~^")
             key = f".quarantine/{name}" if file[0] in "~^" else name
-            self.store.put_probe(key)
+            leasehold.FolderStore(self.root).put_probe(key)
             if file[0] != "+":
                 os.utime(self.root / key, (0, 0))
             if file[0] == "^":
@@ -77,5 +79,46 @@ class FileSite:
     def work(self):
         self.kit.work("files", self.deleter)
 
-    def report(self):
-        return {line.subject: f"{line.type}: {line.detail}" for line in self.deleter.report("files")}
+    def delete(self, *keys):
+        """Gives the keys to the worker as one bundle."""
+        self.enqueue(*keys)
+        self.kit.work("files", self.deleter, batches=True)
+
+    def fate(self, key):
+        """The outcome and the reason that `leasectl outbox` would show."""
+        return self.kit._outboxes.fates.get(("files", key))
+
+    def erase(self, key):
+        return self.deleter.erase("files", key, actor="ann", reason="a leak")
+
+    def use_store(self, store, **options):
+        self.store = store
+        self.deleter = self.new_deleter(**options)
+
+    def report(self, **options):
+        return {line.subject: f"{line.type}: {line.detail}" for line in self.deleter.report("files", **options)}
+
+
+class PlainStore(leasehold.Store):
+    """A store with only the required methods. `refused` has pairs of a method and a key's pattern."""
+
+    def __init__(self, root, *refused):
+        self._folder = leasehold.FolderStore(root)
+        self.refused = refused
+
+    def delete(self, key):
+        self._call("delete", key)
+
+    def exists(self, key):
+        return self._call("exists", key)
+
+    def move(self, source, target):
+        self._call("move", source, target)
+
+    def objects(self, folder):
+        return self._call("objects", folder)
+
+    def _call(self, method, key, *more):
+        if any(method == its_method and fnmatch.fnmatchcase(key, pattern) for its_method, pattern in self.refused):
+            raise PermissionError(f"{method} is refused")
+        return getattr(self._folder, method)(key, *more)

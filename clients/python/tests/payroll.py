@@ -2,6 +2,7 @@
 
 import contextlib
 import datetime
+import functools
 import json
 
 import leasehold
@@ -29,19 +30,24 @@ class Payroll:
         self.hooks = {}
         """What happens, once, at the end of the chunk that begins at a position."""
 
-    def query(self, statement, *values):
+    @contextlib.contextmanager
+    def transaction(self):
         with contextlib.closing(self.connect()) as connection:
-            found = sql.texts(connection, statement, *values)
+            yield functools.partial(sql.texts, connection)
             connection.commit()
-            return found
+
+    def query(self, statement, *values):
+        with self.transaction() as execute:
+            return execute(statement, *values)
 
     def earn(self, rows):
         """As seals.txt writes them."""
-        self.query("DELETE FROM earning")
-        for number, (payee, amount, *more) in enumerate(map(str.split, rows.split("; ")), 1):
-            row = {"fee": "0", "currency": "KRW", "note": "-"} | dict(one.split("=") for one in more)
-            values = (None if one == "-" else one.replace("·", " ") for one in (payee, amount, *row.values()))
-            self.query("INSERT INTO earning VALUES (%s, %s, %s, %s, %s, %s)", number, *values)
+        with self.transaction() as execute:
+            execute("DELETE FROM earning")
+            for number, (payee, amount, *more) in enumerate(map(str.split, rows.split("; ")), 1):
+                row = {"fee": "0", "currency": "KRW", "note": "-"} | dict(one.split("=") for one in more)
+                values = (None if one == "-" else one.replace("·", " ") for one in (payee, amount, *row.values()))
+                execute("INSERT INTO earning VALUES (%s, %s, %s, %s, %s, %s)", number, *values)
 
     def pay(self, chunk):
         self.positions.append(chunk.position)
@@ -139,9 +145,10 @@ def payroll_on(connect, collation):
     """The payee's collation should ignore case."""
     with leasehold.testing.Kit() as kit:
         payroll = Payroll(kit, connect)
-        for table, columns in TABLES.items():
-            payroll.query(f"DROP TABLE IF EXISTS {table}")
-            payroll.query(f"CREATE TABLE {table} ({columns.format(collation)})")
-        payroll.query("INSERT INTO advance VALUES ('ann', 2), ('bo', 3)")
+        with payroll.transaction() as execute:
+            for table, columns in TABLES.items():
+                execute(f"DROP TABLE IF EXISTS {table}")
+                execute(f"CREATE TABLE {table} ({columns.format(collation)})")
+            execute("INSERT INTO advance VALUES ('ann', 2), ('bo', 3)")
         payroll.earn("ann 1; bo 2; cy 3")
         yield payroll

@@ -4,6 +4,7 @@ import json
 from decimal import Decimal
 
 import pytest
+import sqlalchemy
 from payroll import JUNE, KIND, Crash
 
 import leasehold
@@ -78,6 +79,7 @@ def test_change_after_the_last_chunk_has_compared__keeps_the_output(payroll):
         payroll.settle()
     payroll.kit.change_basis(KIND, RUN)
     assert (payroll.settle(pytest.fail), payroll.paid()) == ("FINISHED", [1, 2, 3])
+    assert payroll.client.result_of("pay", JUNE).doubts == ()
 
 
 def test_change_that_an_operator_accepts__is_continued_and_published(payroll):
@@ -251,3 +253,103 @@ def test_record_without_its_fences__is_not_continued(payroll):
     payroll.edit_record("fences = NULL")
     with pytest.raises(ValueError, match="invalid"):
         payroll.settle(pytest.fail)
+
+
+def test_finished_period__needs_neither_its_rows_nor_the_coordinator(payroll):
+    payroll.settle()
+    assert payroll.settle(reads=pytest.fail) == "ALREADY_FINISHED"
+
+
+def test_version__is_part_of_the_basis_for_clients_that_read_no_plan(payroll):
+    payroll.crash_at(1, version=3)
+    assert payroll.query("SELECT basis FROM leasehold_test_job WHERE part = ''")[0][0].endswith(" v3")
+
+
+def test_row_that_must_be_kept__is_found_before_a_start_over_is_announced(payroll, caplog):
+    payroll.crash_at(1)
+    with pytest.raises(leasehold.BasisChanged, match="must be kept"):
+        payroll.settle(version=1, keep="payout")
+    assert "starts over" not in caplog.text
+
+
+def test_output__may_have_a_percent_sign_and_a_seal_the_quotes_of_mysql(payroll):
+    payroll.settle(output="payout.period WHERE amount % 2 = 1", seal=leasehold.Seal(payee="`payee`", amount="`amount`"))
+    assert payroll.client.sealed_list("pay", JUNE).totals == {"amount": 4}
+
+
+def test_failed_check_without_any_write__does_not_repeat_the_work(payroll):
+    with pytest.raises(leasehold.CheckFailed):
+        payroll.settle(lambda _: leasehold.DONE, allow_empty=True, check=lambda _: False)
+    payroll.kit.retry(KIND, RUN)
+    assert payroll.settle(pytest.fail, allow_empty=True) == "FINISHED"
+
+
+def test_discard_function__starts_over_even_if_the_declared_output_is_still_empty(payroll):
+    def discard(chunk):
+        sql.change(chunk.connection, "DELETE FROM payout")
+
+    options = {"output": "statement.period", "allow_empty": True, "discard": discard}
+    payroll.crash_at(2, **options)
+    assert (payroll.settle(version=1, **options), payroll.paid()) == ("FINISHED", [1, 2, 3])
+
+
+def test_follower_that_has_only_its_finish_left__is_blocked_by_a_redo_of_the_first_job(payroll):
+    payroll.settle(lambda _: leasehold.DONE, name="import", output=None)
+    with pytest.raises(ZeroDivisionError):
+        payroll.settle(after="import", totals=lambda _: 1 / 0)
+    payroll.edit_record("fence = 100", job="import")
+    with pytest.raises(leasehold.BasisChanged, match="the period of the job import changed"):
+        payroll.settle(after="import")
+
+
+def test_half_done_output_that_is_marked_to_be_discarded__cannot_be_accepted(payroll):
+    payroll.crash_at(2, output=None)
+    payroll.edit_record("state = 'mixed', last_position = NULL")
+    for _ in range(2):
+        with pytest.raises(leasehold.BasisChanged, match="has marked its output to be discarded"):
+            payroll.settle(output=None)
+        payroll.kit.accept_change(KIND, RUN)
+
+
+def test_change_that_only_the_completion_sees__keeps_the_output(payroll):
+    def check(_):
+        payroll.kit.change_basis(KIND, RUN)
+        return True
+
+    with pytest.raises(leasehold.BasisChanged):
+        payroll.settle(check=check)
+    assert payroll.settle(pytest.fail) == "FINISHED"
+
+
+def test_discard_that_commits_elsewhere_and_fails__leaves_the_period_to_start_over(payroll):
+    def discard(_):
+        with sqlalchemy.create_engine("sqlite://").begin() as elsewhere:
+            elsewhere.exec_driver_sql("CREATE TABLE reversal (id int)")
+        raise Crash
+
+    payroll.crash_at(2)
+    with pytest.raises(Crash):
+        payroll.settle(version=1, discard=discard)
+    assert payroll.record()[0] == "mixed"
+
+
+def test_correct_job__logs_no_warning(payroll, caplog):
+    assert (payroll.settle(), caplog.messages) == ("FINISHED", [])
+
+
+def test_trial_on_a_new_sqlite_file__begins_again_after_a_crash(payroll):
+    payroll.crash_at(0)
+    payroll.query("DROP TABLE leasehold_test_job")
+    assert (payroll.settle(), payroll.paid()) == ("FINISHED", [1, 2, 3])
+
+
+def test_attempt_that_died_before_its_first_write__is_no_lost_record(payroll):
+    payroll.settle(period="2026-05", output=None)
+    payroll.kit.hold(KIND, RUN)
+    payroll.kit.expire(KIND, RUN)
+    assert payroll.settle(output=None) == "FINISHED"
+
+
+def test_crash_of_a_job_that_cannot_start_over__needs_no_operator(payroll):
+    payroll.crash_at(2, output=None)
+    assert payroll.ending() == ("free", None)

@@ -1,6 +1,9 @@
 """What a job's loop refuses to commit, and how its parts run."""
 
+import contextlib
 import dataclasses
+import sqlite3
+import threading
 
 import pytest
 import sqlalchemy
@@ -8,14 +11,10 @@ from payroll import JUNE, KIND, Crash
 
 import leasehold
 from leasehold._db import sql
+from leasehold._job.shutdown import Stopped
 
 RUN = f"pay/{JUNE}"
 INSERT = f"INSERT INTO payout (period, amount) VALUES ('{JUNE}', 1)"
-
-
-@pytest.fixture
-def engine(payroll):
-    return sqlalchemy.create_engine("sqlite://", creator=payroll.connect, poolclass=sqlalchemy.NullPool)
 
 
 def returning(*positions):
@@ -57,10 +56,11 @@ def test_loop_that_returns_to_an_old_position__fails_for_good(payroll, old_posit
     assert (payroll.paid(), payroll.record()[0], payroll.ending()) == ([1, 1], "mixed", ("failed", "check_failed"))
 
 
-def test_loop_that_returns_to_an_old_position__is_a_doubt_if_the_job_declares_only_its_basis(payroll):
+def test_loop_that_returns_to_an_old_position__is_a_doubt_if_the_job_declares_only_its_basis(payroll, caplog):
     assert payroll.settle(returning(1, 2, 1, 2, leasehold.DONE), output=None) == "FINISHED"
     (doubt,) = payroll.client.result_of("pay", JUNE).doubts
     assert "returned to the position 1" in doubt and payroll.kit.report(KIND, RUN) == doubt
+    assert "the position 2" not in caplog.text
 
 
 @pytest.mark.parametrize(
@@ -111,7 +111,9 @@ def test_chunks_that_never_take_their_connection__are_not_continued(payroll, cap
 
 
 @pytest.mark.parametrize(("commits", "is_repeated"), [(1, True), (2, False)])
-def test_chunk_that_fails_after_commits_elsewhere__is_repeated_only_after_one(payroll, engine, commits, is_repeated):
+def test_chunk_that_fails_after_commits_elsewhere__is_repeated_only_after_one(
+    payroll, engine, caplog, commits, is_repeated
+):
     def work(_):
         for number in range(commits):
             with elsewhere.begin() as connection:
@@ -123,6 +125,7 @@ def test_chunk_that_fails_after_commits_elsewhere__is_repeated_only_after_one(pa
     with pytest.raises(Crash):
         payroll.settle(work, **options)
     assert (payroll.settle(lambda _: leasehold.DONE, **options), not discarded) == ("FINISHED", is_repeated)
+    assert ("and then failed, so it must start over" in caplog.text) != is_repeated
 
 
 def test_chunk_that_leaves_writes_in_another_transaction__commits_nothing(payroll, engine):
@@ -189,4 +192,95 @@ def test_engine_with_autocommit__still_rolls_a_failed_chunk_back(payroll, engine
 
     with pytest.raises(Crash):
         payroll.settle(work, database=engine.execution_options(isolation_level="AUTOCOMMIT"))
+    assert payroll.paid() == []
+
+
+@pytest.mark.parametrize("has_changed", [False, True])
+def test_parts_that_end_differently__raise_the_error_that_says_most(payroll, has_changed):
+    errors = [
+        Stopped(),
+        Crash(),
+        leasehold.BasisChanged({"kind": KIND, "lease": RUN}, "edited") if has_changed else Crash(),
+    ]
+    all_working = threading.Barrier(len(errors))
+
+    def work(chunk):
+        chunk.connection.rollback()  # SQLite has only one writer at a time.
+        all_working.wait(30)
+        raise errors[chunk.part]
+
+    payroll.kit._backend.may_share_transaction = False
+    with pytest.raises(type(errors[-1])):
+        payroll.settle(work, parts=len(errors))
+
+
+def test_output_that_is_slow_to_count__is_counted_at_the_first_write_and_after_a_failure(payroll, monkeypatch):
+    def connect():
+        connection = payroll.connect()
+        connection.set_trace_callback(statements.append)
+        return connection
+
+    statements = []
+    monkeypatch.setattr("leasehold._job.loop.output_monitor.LEAST_S", -1)
+    monkeypatch.setattr("leasehold._job.loop.output_monitor.SHARE", -1)
+    payroll.hooks[0] = statements.clear
+    payroll.crash_at(3, database=connect)
+    assert sum("count(*) FROM payout" in statement for statement in statements) == 2
+    payroll.query("DELETE FROM payout WHERE payee = 'cy'")
+    assert (payroll.settle(), payroll.paid()) == ("FINISHED", [1, 2, 3])
+
+
+@pytest.mark.parametrize(
+    ("options", "chunks"), [({}, 4), ({"keep": "payout WHERE note = 'paid'"}, 3)], ids=["redoable", "keeps"]
+)
+def test_watch_that_is_slow__is_compared_only_at_the_end_and_the_plan_says_so(
+    payroll, monkeypatch, tmp_path, options, chunks
+):
+    monkeypatch.setattr("leasehold._attempt.pace.LEAST_S", -1)
+    monkeypatch.setattr("leasehold._attempt.pace.SHARE", -1)
+    payroll.kit._backend.basis = None  # The watched query really runs.
+    rates = sqlite3.connect(path := tmp_path / "rates.db", isolation_level=None)
+    rates.execute("CREATE TABLE rate (percent int)")
+    options = options | {
+        "reads": [],
+        "watch": leasehold.Watch("SELECT * FROM rate", database=lambda: sqlite3.connect(path)),
+    }
+    payroll.hooks[0] = lambda: rates.execute("INSERT INTO rate VALUES (5)")
+    with pytest.raises(leasehold.BasisChanged) as refusal:
+        payroll.settle(**options)
+    assert "The job writes" not in str(refusal.value) and payroll.record()[0] == "mixed"
+    assert payroll.query("SELECT commits FROM leasehold_test_job WHERE part = 'main'") == [[chunks]]
+    assert (payroll.settle(**options), payroll.record()[1]["lacks"]) == ("FINISHED", ["uncompared_commits"])
+
+
+def test_loop__notices_any_position_that_it_has_had(payroll):
+    with pytest.raises(leasehold.CheckFailed, match="returned to the position 3"):
+        payroll.settle(returning(1, 2, 3, 4, 3, leasehold.DONE))
+
+
+def test_job__closes_the_connection_that_it_has_opened(payroll):
+    connection = payroll.connect()
+    payroll.settle(database=lambda: connection)
+    with pytest.raises(sqlite3.ProgrammingError, match="closed"):
+        connection.cursor()
+
+
+def test_loop_of_another_process__brings_its_doubt_to_the_period(payroll):
+    def dispatch(parts):
+        parts[0].run(returning(1, 0, leasehold.DONE), payroll.connect)
+
+    payroll.settle(reads=[], output=None, dispatch=dispatch)
+    _, plan = payroll.record()
+    assert "returned to the position 0" in plan["doubts"][0] and plan["lacks"] == ["no_output"]
+
+
+def test_chunk_that_goes_on_after_a_refused_write__commits_nothing(payroll):
+    def write_elsewhere():
+        payroll.kit.expire(KIND, RUN)
+        with contextlib.suppress(leasehold.LeaseLost), sqlalchemy.create_engine("sqlite://").begin() as elsewhere:
+            elsewhere.exec_driver_sql("CREATE TABLE audit (id int)")
+
+    payroll.hooks[0] = write_elsewhere
+    with pytest.raises(leasehold.NotCommitted, match="one of its writes was refused"):
+        payroll.settle()
     assert payroll.paid() == []

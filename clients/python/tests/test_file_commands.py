@@ -1,21 +1,14 @@
 """The report, the restore and the erasure follow their rule tables, and a Deleter refuses what it cannot do safely."""
 
 import pytest
-from file_site import DAY, FileSite, words
+import sqlalchemy
+from file_site import DAY, PlainStore, words
 
 import leasehold
-import leasehold.testing
 from leasehold._files.catalog import TableColumn
 from leasehold._files.short_report import shorten
 from leasehold._files.usage import find_used
 from rule_tables import rows
-
-
-@pytest.fixture
-def site(tmp_path, monkeypatch):
-    monkeypatch.setattr("leasehold._files.inventory._PARTITIONS", 3)  # Each is a temporary file.
-    with leasehold.testing.Kit() as kit:
-        yield FileSite(tmp_path, kit)
 
 
 @pytest.mark.parametrize(("files", "names", "queued", "lines", "result"), rows("reports", 5))
@@ -84,6 +77,27 @@ def test_search__protects_the_orphans_that_a_column_names(site, monkeypatch):
         list(site.deleter.report("files", queue=""))
 
 
+def test_search__names_what_it_has_not_read_and_still_lets_orphans_be_queued(site, monkeypatch):
+    site.put("used", "a.png", "None")
+    site.use("used")
+    with_undeclared_column(site, monkeypatch, ["used", None, "more"])
+    monkeypatch.setattr("leasehold._files.column_search.ROWS_MAX", 2)
+    lines = site.report(queue="")
+    assert (lines["page"], lines["newly queued"]) == ("unsearched: only its first 2 rows were read", "total: 2")
+    site.connect().execute("DROP TABLE page")
+    assert site.report()["page"] == "unsearched: no such table: page"
+    monkeypatch.setattr("leasehold._files.column_search._TOTAL_S", -1)
+    assert site.report()["page"].startswith("unsearched: the search has used")
+
+
+@pytest.mark.parametrize("ignore", ["page", ["page"]], ids=repr)
+def test_search__leaves_an_ignored_column_out(site, monkeypatch, ignore):
+    site.put("a.png")
+    with_undeclared_column(site, monkeypatch, ["a.png"])
+    site.deleter = site.new_deleter(leasehold.Columns("document.file", ignore=ignore))
+    assert "page" not in site.report()
+
+
 def test_short_report__lists_ten_derived_files_and_every_other_line():
     findings = [leasehold.Finding(name, "a", 1, "") for name in ["derived"] * 12 + ["orphan"]]
     assert [line.type for line in shorten(findings, "--all")] == ["derived"] * 10 + ["omitted", "orphan"]
@@ -104,7 +118,7 @@ def test_repair(site, command, files, names, line, detail, afterwards):
 
 
 class VersionedStore(leasehold.FolderStore):
-    """It cannot delete the file `stuck`, or the version `locked`."""
+    """It cannot delete the file `stuck`, or the versions `locked` and `soft-deleted`."""
 
     def __init__(self, path, versions):
         super().__init__(path)
@@ -118,7 +132,7 @@ class VersionedStore(leasehold.FolderStore):
         return [(key, version) for key, version in self.versions if key.startswith(prefix)]
 
     def delete_stored_version(self, key, version):
-        if version == "locked":
+        if version in ("locked", "soft-deleted"):
             raise PermissionError
         self.versions.remove((key, version))
 
@@ -130,6 +144,29 @@ def test_erasure__says_what_remains(site):
     assert [finding.type for finding in found] == ["erased", "erased", "failed", "failed"]
     assert "b (version locked)" in found[2].detail and "still has it" in found[3].detail
     assert site.store.versions == [("ab", "3"), ("b", "locked")]
+
+
+def test_erasure__names_soft_deleted_versions_without_failing(site):
+    site.use_store(VersionedStore(site.root, [("a", "soft-deleted")]))
+    finding = site.erase("a")
+    assert finding.type == "erased" and "remain: a (version soft-deleted)" in finding.detail
+
+
+def test_erasure__says_that_a_store_lists_no_versions(site):
+    site.use_store(PlainStore(site.root))
+    site.put("a")
+    assert "does not list them: it has no method stored_versions" in site.erase("a").detail and site.files() == []
+
+
+def test_erasure__names_what_remains_rather_than_its_failed_hook(site):
+    site.use_store(VersionedStore(site.root, [("a", "locked")]), after=int)
+    assert "a (version locked)" in site.erase("a").detail
+
+
+def test_erasure__names_the_column_whose_row_is_left(site):
+    site.put("a")
+    site.use("a")
+    assert site.erase("a").detail == "document.file still names it: clear that row"
 
 
 @pytest.mark.parametrize(("used", "form", "kept"), rows("answers", 3))
@@ -152,6 +189,10 @@ def report_with_a_failing_key_function(site):
 
 
 REFUSALS = {
+    "needs the database": lambda site: site.new_deleter(database=None),
+    "a plain one for an Engine": lambda site: site.new_deleter(
+        asynchronous_check, database=sqlalchemy.create_engine("sqlite://")
+    ),
     "pass a Store": lambda site: leasehold.Deleter(max, str, database=site.connect, quarantine=DAY),
     "needs a Deleter with a Store": lambda site: leasehold.Deleter(max, str, database=site.connect).restore("files"),
     "no coroutine function": lambda site: site.new_deleter(asynchronous_check).restore("files"),
@@ -198,3 +239,23 @@ def test_key_with_a_new_delay__is_left_to_its_later_item(site, monkeypatch):
     site.enqueue("a")
     site.work()
     assert (site.files(), site.deleter.counts, site.kit._outboxes.fates) == (["a"], {"kept": 1}, {})
+
+
+def test_deletion__records_no_fate_in_an_outbox_that_has_none(site, monkeypatch):
+    monkeypatch.setattr(site.kit._outboxes, "remembers", lambda _: False)
+    monkeypatch.setattr(site.kit._outboxes, "successors", None)
+    site.deleter = site.new_deleter(quarantine=None)
+    site.put("a")
+    site.enqueue("a")
+    assert site.report()["a"] == "queued: would be deleted"
+    site.work()
+    assert (site.files(), site.fate("a")) == ([], None)
+
+
+def test_erasure__logs_the_method_that_a_store_with_versions_lacks(site, caplog):
+    class ListingStore(PlainStore):
+        def stored_versions(self, prefix):
+            return [("a", "1")]
+
+    site.use_store(ListingStore(site.root))
+    assert site.erase("a").type == "failed" and "no method delete_stored_version" in caplog.text

@@ -5,10 +5,9 @@ import os
 import unicodedata
 
 import pytest
-from file_site import DAY, FileSite, words
+from file_site import DAY, PlainStore, words
 
 import leasehold
-import leasehold.testing
 from leasehold._files.alias_cache import AliasCache
 from leasehold._files.aliases import Aliases
 from leasehold._files.derived import DerivedFiles
@@ -16,10 +15,8 @@ from rule_tables import rows
 
 
 @pytest.fixture
-def site(tmp_path, monkeypatch):
-    monkeypatch.setattr("leasehold._files.inventory._PARTITIONS", 3)  # Each is a temporary file.
-    with leasehold.testing.Kit() as kit:
-        yield FileSite(tmp_path, kit).with_links()
+def site(site):
+    return site.with_links()
 
 
 @pytest.mark.parametrize(("name", "key", "keeps"), rows("paths", 3))
@@ -132,7 +129,95 @@ def test_erasure__names_a_target_outside_the_store(site):
     (outside := site.root.parent / "volume/scan").touch()
     (site.root / "imported").symlink_to(outside)
     finding = site.deleter.erase("files", "imported", actor="ann", reason="a leak")
-    assert finding.type == "failed" and str(outside) in finding.detail and outside.exists()
+    assert finding.type == "failed" and f"remain: {outside}" in finding.detail and outside.exists()
+    assert "imported" not in site.files()
+
+
+def test_link__to_the_root_or_to_a_folder_is_no_file(site):
+    (site.root / "media").symlink_to(".")
+    site.use("media/docs/a")
+    site.delete("docs/a")
+    assert site.fate("docs/a") == ("kept", "document.file, as media/docs/a")
+    assert {"media", "current"}.isdisjoint(site.report())
+
+
+def test_link__keeps_its_target_out_of_the_queue_and_protects_its_thumbnails(site):
+    site.put("used", "docs/a", "docs/a.small")
+    site.use("used")
+    assert site.report(queue="docs/a", confirm=lambda _: False)["docs/a"].startswith("skipped: a link leads to it")
+    site.enqueue("docs/link")
+    assert site.report()["docs/a.small"].startswith("derived")
+
+
+@pytest.mark.parametrize("target", ["docs/a", "gone", "../db"])
+def test_link__is_restored_alone_unless_its_target_is_only_in_the_quarantine(site, target):
+    (site.root / "new").symlink_to(target)
+    site.put("~docs/a")
+    site.delete("new")
+    assert [line.type for line in site.deleter.restore("files", ["new"])] == ["restored"]
+    assert "~docs/a" in site.files()
+
+
+def test_link__in_a_circle_is_erased(site):
+    assert site.erase("circle").detail == "erased by ann: a leak" and "circle" not in site.files()
+
+
+def test_link__that_a_rows_new_name_is_keeps_the_old_file_if_it_leads_nowhere(site):
+    site.put("old")
+    (site.root / "new").symlink_to("gone")
+    site.use("new")
+    site.rename("old", "new")
+    site.enqueue("old")
+    assert site.report()["old"].endswith("[successor_missing]")
+
+
+def test_copy_of_an_earlier_release__is_found_under_the_rows_own_name(site):
+    site.put("~current/b")
+    site.use("current/b")
+    site.delete("current/b")
+    assert site.store.exists("docs/b")
+
+
+@pytest.mark.parametrize("name", ["a\0/./b", "/", "./"])
+def test_name_that_is_no_file__stays_as_it_is(site, name):
+    assert site.store.canonical_key(name) == name
+
+
+@pytest.mark.parametrize("base", [leasehold.FolderStore, PlainStore])
+def test_store_with_its_own_keys__keeps_the_file_that_a_name_opens(site, base):
+    class LowerCaseStore(base):
+        def canonical_key(self, name):
+            return name.lower()
+
+    site.use_store(LowerCaseStore(site.root))
+    site.put("scans/b", "Stray")
+    site.use("Scans/b")
+    lines = site.report(queue="")
+    assert "scans/b" not in lines and lines["Stray"] == "skipped: the store opens another file under this name"
+    site.delete("scans/b")
+    assert site.fate("scans/b") == ("kept", "document.file, as Scans/b")
+
+
+@pytest.mark.parametrize(
+    ("refused", "quarantine", "outcome"), [("*", None, "deleted"), ("*", DAY, "failed"), ("new", None, "kept")]
+)
+def test_successor__that_the_store_will_not_look_for(site, refused, quarantine, outcome):
+    site.use_store(PlainStore(site.root, ("exists", refused)), quarantine=quarantine)
+    site.put("old")
+    site.use("new")
+    site.rename("old", "new")
+    site.delete("old")
+    assert (site.deleter.counts, "old" in site.files()) == ({outcome: 1}, outcome != "deleted")
+
+
+@pytest.mark.parametrize(("names", "fate"), [(["OLD"], "kept"), ([], "quarantined")])
+def test_successor__in_another_case_may_be_the_same_file_in_an_unknown_store(site, names, fate):
+    site.use_store(PlainStore(site.root))
+    site.put("old", "OLD")
+    site.use(*names)
+    site.rename("old", "OLD")
+    site.delete("old")
+    assert site.fate("old")[0] == fate
 
 
 class Clock:
@@ -171,3 +256,17 @@ def test_survey(site, monkeypatch, quarantine, takes, asked_at, not_before, seco
     clock.now = asked_at
     cache.recent(survey, not_before)
     assert surveys[1:] == ([second_survey_at] if second_survey_at else [])
+
+
+def test_folding__asks_the_applications_own_check_for_the_usual_spellings(site):
+    site.deleter = site.new_deleter(lambda _, keys: {"b"}.intersection(keys))
+    site.put("B")
+    site.put_beside("B", "=b")
+    site.delete("B")
+    assert site.fate("B") == ("kept", None)
+
+
+def test_link__keeps_the_link_that_it_leads_through(site):
+    site.use("second")
+    site.delete("docs/link")
+    assert (site.root / "second").exists()

@@ -176,3 +176,19 @@ def test_catalog__gets_the_shared_statements():
     own = files.catalog
     text = own.POSTGRESQL + own.MYSQL_SELECT + own.MYSQL_NAMED + own.MYSQL_TEXTS
     assert text.split() == (HERE / "catalog.txt").read_text(encoding="utf-8").split()
+
+
+def test_store_without_folders__is_found_out_once(tmp_path, caplog):
+    quarantine = files.quarantine.Quarantine(Flawed(tmp_path, "flat"))
+    for key in "ab":
+        (tmp_path / key).touch()
+        quarantine.remove(key, False)
+        assert (tmp_path / ".quarantine" / key).exists()
+    assert caplog.text.count("anybody can guess it") == 1
+
+
+def test_file_that_another_worker_has_just_moved__keeps_its_copy(tmp_path):
+    quarantine = files.quarantine.Quarantine(leasehold.FolderStore(fill(tmp_path, "copy")))
+    with pytest.raises(FileNotFoundError):
+        quarantine.put_away(KEY, quarantine.copies_of(KEY))
+    assert contents_of(tmp_path) == "copy"

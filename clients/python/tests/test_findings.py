@@ -24,7 +24,7 @@ def test_users_text__keeps_its_brackets_inside_a_finding(payroll):
 
 def test_finding__survives_a_pickle_and_leaves_the_arguments_as_text(payroll):
     payroll.settle()
-    with pytest.raises(leasehold.LeaseError) as refusal:
+    with pytest.raises(leasehold.LeaseError, match="has 3 rows") as refusal:
         payroll.settle(name="other")
     copy = pickle.loads(pickle.dumps(refusal.value))
     assert copy.finding == "foreign_rows" and copy.args[0].endswith(" [foreign_rows]")

@@ -103,7 +103,7 @@ def test_record_that_is_lost__is_not_paid_again(payroll):
 
 def test_foreign_rows__block_the_period(payroll):
     payroll.query("INSERT INTO payout (period, amount) VALUES (%s, 9)", JUNE)
-    with pytest.raises(leasehold.LeaseError, match="which the job did not write"):
+    with pytest.raises(leasehold.LeaseError, match="has 1 row of this period, which the job did not write"):
         payroll.settle()
     assert payroll.paid() == [9]
 

@@ -25,6 +25,7 @@ JOBS = [
     ({"keep": "earning"}, "invalid keep"),
     ({"keep": "payout REFERENCES earning.id"}, "invalid keep"),
     ({"keep": "1"}, "invalid keep"),
+    ({"output": ["payout.period", "advance.payee REFERENCES payee"]}, "must refer to table.column"),
     ({"output": 7}, "give the period's column"),
     ({"output": "payout period"}, "name a table and its period column"),
     ({"output": "payout.month"}, "cannot use the output payout.month .* no such column"),

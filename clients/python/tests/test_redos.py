@@ -106,3 +106,29 @@ def test_paid_marks(payroll, row):
         assert payroll.release() == "FINISHED"
         assert payroll.send(record=lambda connection, *_: sql.change(connection, statement)) == "ann=70"
         payroll.start_over()
+
+
+def test_doubt__names_the_largest_payments_on_both_sides(payroll):
+    payroll.seal("ann 9 currency=USD; bo 8", currency="currency")
+    payroll.release()
+    payroll.send()
+    payroll.start_over()
+    payroll.seal("cy 1; di 3; ed 2", currency="currency")
+    (doubt,) = payroll.client.result_of("pay", JUNE).doubts
+    assert "send 3 KRW to 'di', 2 KRW to 'ed' and 1 more, " in doubt and ": 9 USD to 'ann', 8 KRW to 'bo'. " in doubt
+
+
+def test_redo_with_an_amount_that_is_no_number__finishes_but_is_not_released(released):
+    released.start_over()
+    released.seal("ann many")
+    assert "no plain decimal number" in released.release()
+
+
+def test_undecided_payment__keeps_its_own_amount_after_a_later_release(payroll):
+    payroll.seal("lost 70")
+    payroll.release()
+    payroll.send(send_by_name)
+    payroll.start_over()
+    payroll.seal("lost 80")
+    payroll.release()
+    assert payroll.client.sealed_list("pay", JUNE).preview.perhaps_paid[0].amount == 70

@@ -209,6 +209,7 @@ def test_list_that_cannot_be_sent__is_not_shown_to_an_approver(payroll, earnings
     with pytest.raises(leasehold.Unsendable, match=refusal):
         payroll.client.sealed_list("pay", JUNE)
     assert refusal in payroll.release() and payroll.ending(f"send/{JUNE}") == ("free", "unsendable")
+    assert payroll.kit.lease(KIND, f"send/{JUNE}").reason.startswith(f"{KIND}/pay/{JUNE} has")
 
 
 def test_period_without_a_seal__has_no_list(payroll):
@@ -235,3 +236,63 @@ def test_redo__enqueues_no_payee_who_is_paid_except_the_last(payroll):
     payroll.release()
     states = [payroll.kit.state("transfers", f"{KIND}/pay/{JUNE}/{payee}") for payee in ("ann", "bo", "cy")]
     assert states == ["finished", "ready", "ready"]
+
+
+def test_item__has_a_currency_only_with_an_amount(payroll):
+    seal = payroll.seal("ann 1 note=1.50; bo 1 note=0.00", "note", currency="currency")
+    payroll.release()
+    payloads = [payroll.kit.lease("transfers", f"{KIND}/pay/{JUNE}/{payee}/KRW").payload for payee in ("ann", "bo")]
+    assert payloads == [{"amount": "1.50", "currency": "KRW", "seal": seal}, {"amount": "0", "seal": seal}]
+
+
+def test_empty_period__is_released_with_a_total_of_zero(payroll):
+    payroll.settle(lambda _: leasehold.DONE, allow_empty=True, seal=leasehold.Seal(payee="payee", amount="amount"))
+    assert (payroll.release(), payroll.client.result_of("send", JUNE).totals) == ("FINISHED", {"amount": 0})
+
+
+def test_release_that_continues__pays_from_its_copy_whatever_the_rows_say(payroll):
+    payroll.seal(TWICE, "SUM(amount)")
+    payroll.kit.crash_after(KIND, f"send/{JUNE}", 1)
+    with pytest.raises(leasehold.LeaseLost):
+        payroll.release()
+    payroll.query("UPDATE payout SET amount = 7000")
+    assert (payroll.release(), payroll.send()) == ("FINISHED", "ann=20 bo=300")
+
+
+def test_broken_seal__is_blamed_on_an_earlier_release_only_if_it_was_never_checked(payroll):
+    payroll.seal(TWICE, "SUM(amount)")
+    payroll.query("UPDATE payout SET amount = 7000")
+    assert payroll.release().endswith("since they were sealed [unsendable]")
+    payroll.edit_record("last_position = json_remove(last_position, '$.seal_checked')")
+    assert "0.6.0 has sealed them wrongly" in payroll.release()
+
+
+def test_redo_that_adds_a_currency__does_not_pay_again_what_a_release_without_a_note_has_paid(released):
+    released.send()
+    released.query("DELETE FROM leasehold_test_job WHERE run LIKE '%~released%'")
+    released.start_over()
+    released.seal("ann 70", currency="currency")
+    assert (released.release(), released.send()) == ("FINISHED", "ann=70")
+
+
+def test_period_that_earlier_code_has_sent__is_not_released_after_a_redo(payroll):
+    payroll.seal("ann 1")
+    payroll.settle(lambda _: leasehold.DONE, name="send", after="pay", output=None)
+    payroll.start_over()
+    payroll.seal("ann 2")
+    assert (payroll.release(), payroll.send()) == ("ALREADY_FINISHED", "")
+
+
+def test_database_that_can_have_no_outbox__releases_nothing(payroll):
+    payroll.seal("ann 1")
+    payroll.kit._backend.outboxes = None
+    with pytest.raises(ValueError, match="the outbox needs PostgreSQL"):
+        payroll.release(pytest.fail)
+
+
+def test_period_that_code_without_a_plan_has_begun_to_send__is_not_released(payroll):
+    payroll.seal("ann 1; bo 2")
+    payroll.crash_at(1, name="send", output=None)
+    payroll.edit_record("last_position = NULL", job="send")
+    with pytest.raises(leasehold.LeaseError, match="earlier code of this job has begun to send it"):
+        payroll.release()

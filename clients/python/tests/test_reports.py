@@ -1,5 +1,9 @@
 """What a job tells the coordinator, and what it makes of the answers."""
 
+import json
+import logging
+import uuid
+
 import pytest
 from payroll import JUNE, KIND, Crash
 
@@ -122,3 +126,56 @@ def test_redo__reports_the_paid_marks_that_it_has_discarded(payroll):
     payroll.start_over()
     payroll.seal("ann 1")
     assert payroll.kit.report(KIND, RUN).endswith("[paid_marks_lost]")
+
+
+def test_correct_job__reports_nothing_and_logs_once_what_it_cannot_check(payroll, caplog):
+    caplog.set_level(logging.INFO)
+    payroll.kit._backend.may_share_transaction = False
+    reports, name = payroll.listen("report"), uuid.uuid4().hex  # A process logs it once for each name.
+    payroll.crash_at(2, name=name)
+    payroll.settle(name=name, version=1, seal=leasehold.Seal(payee="payee", amount="amount"))
+    assert (
+        reports,
+        payroll.client.result_of(name, JUNE).doubts,
+        payroll.kit.lease(KIND, f"{name}/{JUNE}").payload,
+    ) == ([], (), None)
+    assert (caplog.text.count("[tables_unseen]"), caplog.text.count("[no_check]")) == (1, 1)
+    assert payroll.record(f"{name}/{JUNE}")[1]["lacks"] == ["no_check"]
+
+
+def test_release__leaves_the_rows_that_it_does_not_send_to_their_owner(payroll):
+    payroll.seal("ann 1", output=["payout.period", "statement.period"])
+    payroll.query("INSERT INTO statement VALUES (%s, 1)", JUNE)
+    reports = payroll.listen("report")
+    assert payroll.release() == "FINISHED" and not any("reason" in report for report in reports)
+
+
+def test_follower_that_consumes_its_input__raises_no_alarm_in_the_kit(payroll, caplog):
+    def consume(chunk):
+        sql.change(chunk.connection, "DELETE FROM payout")
+        return leasehold.DONE
+
+    name = uuid.uuid4().hex
+    caplog.set_level(logging.INFO)
+    payroll.settle()
+    payroll.settle(consume, name=name, after="pay", output=None)
+    assert payroll.client.result_of(name, JUNE).doubts == () and "[tables_unseen]" not in caplog.text
+
+
+def test_digest_in_another_servers_form__is_no_late_row(payroll, caplog):
+    options = {"period": MONTHS, "reads": [], "watch": lambda period: f"SELECT '{period}'"}
+    payroll.kit._backend.basis = None  # The watched queries really run.
+    payroll.set_day("2026-07-01")
+    payroll.settle(**options)
+    _, plan = payroll.record()
+    plan["watched"] = {f"h64:{key}": "h64:0" for key in plan["watched"]}
+    payroll.edit_record("last_position = %s", json.dumps(plan))
+    payroll.set_day("2026-07-03")
+    payroll.settle(**options)
+    assert payroll.kit.report(KIND, RUN) is None and "only later changes will be reported" in caplog.text
+
+
+def test_period_that_finished_without_a_watch__is_not_searched_for_late_rows(payroll):
+    payroll.set_day("2026-07-01")
+    payroll.settle(period=MONTHS)
+    assert payroll.settle(period=MONTHS, watch=pytest.fail) == "ALREADY_FINISHED"

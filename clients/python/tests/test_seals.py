@@ -90,3 +90,15 @@ def test_fractions__are_below_the_minor_unit(codes, amounts):
             assert [str(payment.amount) for payment in found] == amounts.split()[1:]
     with pytest.raises(ValueError, match="names no currency"):
         list_in(None).fractions()
+
+
+@pytest.mark.parametrize(
+    ("earnings", "refusal"),
+    [
+        ("ann· 1", "unusable payee"),
+        ("; ".join(f"ann 1 currency=C{number}" for number in range(51)), "than 50 currencies"),
+    ],
+    ids=["payee", "currencies"],
+)
+def test_seal_with_a_currency__has_limits(payroll, earnings, refusal):
+    check(payroll, "amount", "per currency", earnings, f"refused {refusal}")

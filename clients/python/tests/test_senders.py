@@ -1,7 +1,11 @@
 """What a Sender refuses, and what it tells the coordinator. test_transfers.py has its decisions."""
 
+import http.server
 import socket
+import socketserver
+import threading
 import urllib.error
+import urllib.request
 
 import pytest
 from payroll import JUNE, KIND
@@ -11,19 +15,16 @@ import leasehold
 REFERENCE = f"{KIND}/pay/{JUNE}/ann"
 
 
-@pytest.fixture
-def released(payroll):
-    payroll.seal("ann 70")
-    payroll.release()
-    return payroll
-
-
 def stored(payroll, columns):
     return payroll.query(f"SELECT {columns} FROM leasehold_test_transfer")[0]
 
 
 def reason(payroll):
     return payroll.kit.lease("transfers", REFERENCE).reason
+
+
+def cancel_payout(*_):
+    raise leasehold.TransferCancelled
 
 
 def drop_newer_columns(payroll):
@@ -128,6 +129,25 @@ def test_never_connected(error, is_unsent):
     assert leasehold.never_connected(error) is is_unsent
 
 
+def test_never_connected__is_false_once_the_bank_has_redirected_the_request():
+    class Bank(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response(303)
+            self.send_header("Location", closed_url)
+            self.end_headers()
+
+    def never_connected_to(url):
+        with pytest.raises(urllib.error.URLError, match="refused") as failure:
+            urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=30)
+        return leasehold.never_connected(failure.value)
+
+    with socket.socket() as closed, socketserver.TCPServer(("127.0.0.1", 0), Bank) as bank:
+        closed.bind(("127.0.0.1", 0))
+        closed_url = f"http://127.0.0.1:{closed.getsockname()[1]}"
+        threading.Thread(target=bank.handle_request, daemon=True).start()
+        assert never_connected_to(closed_url) and not never_connected_to(f"http://127.0.0.1:{bank.server_address[1]}")
+
+
 def test_delay__doubles_with_each_failure_and_begins_anew_after_a_hold(released):
     def send(_):
         raise leasehold.BankUnavailable
@@ -209,6 +229,7 @@ def test_lost_lease_in_a_function__is_not_recorded_as_its_failure(released, func
 
     released.send(**{function: lose})
     assert released.query("SELECT 1 FROM leasehold_test_transfer WHERE failures > 0") == []
+    assert reason(released).startswith("LeaseLost")
 
 
 def test_repeated_notice__enqueues_nothing(released):
@@ -248,3 +269,122 @@ def test_release__adds_no_table_to_those_of_an_earlier_release(released):
     released.query("DROP TABLE leasehold_test_return")
     released.release()
     assert released.query("SELECT 1 FROM sqlite_master WHERE name = 'leasehold_test_return'") == []
+
+
+def test_retry_during_a_redo__is_enqueued_again_with_its_own_amount(released):
+    released.send(hold=cancel_payout)
+    released.start_over()
+    released.kit.retry("transfers", REFERENCE)
+    assert released.send(payee="payee") == ""
+    lease = released.kit.lease("transfers", REFERENCE)
+    assert (lease.state, lease.payload["amount"], lease.reason) == ("ready", "70", None)
+
+
+def test_redo_with_another_payee__reaches_no_sender_that_expects_the_first(released):
+    released.send()
+    released.start_over()
+    released.earn("ann 70 note=s1")
+    released.settle(seal=leasehold.Seal(payee="note", amount="amount"))
+    released.kit.dismiss_doubts(KIND, f"pay/{JUNE}")
+    assert (released.release(), released.send(payee="payee")) == ("FINISHED", "ann=70")
+
+
+@pytest.mark.parametrize(("redo", "amount"), [("ann 80", "80"), ("ann 0", "70")])
+def test_notice_after_a_redo__shows_what_is_due_or_else_what_was_paid(released, redo, amount):
+    released.send()
+    released.start_over()
+    released.seal(redo)
+    released.release()
+    released.kit.cancel("transfers", REFERENCE)
+    released.notice(REFERENCE, "r-1")
+    assert released.kit.lease("transfers", REFERENCE).payload["amount"] == amount
+
+
+def test_notice_with_a_known_id__counts_only_if_it_names_a_later_payment(released):
+    released.send(lambda _: "r-1")
+    released.notice(REFERENCE, "r-1")
+    released.send()
+    released.kit.retry("transfers", REFERENCE)
+    released.send(lambda _: "r-1")
+    for reference, state in ((REFERENCE, "finished"), (f"{REFERENCE}/payment-2", "ready")):
+        released.notice(reference, "r-1")
+        assert released.kit.state("transfers", REFERENCE) == state
+
+
+def test_notice_with_only_an_unknown_id__is_refused(released):
+    with pytest.raises(ValueError, match="or the bank's id 'r-1'"):
+        released.notice(None, "r-1")
+
+
+def test_record_that_fails_after_its_commit__is_not_booked_again(released):
+    def record(connection, *_):
+        connection.commit()
+        raise OSError
+
+    released.send(record=record)
+    assert "perhaps in a hook after its commit" in reason(released)
+    assert (released.send(record=pytest.fail), released.kit.state("transfers", REFERENCE)) == ("ann=70", "finished")
+
+
+def test_payee_with_a_slash__reaches_the_bank_whole(payroll):
+    payroll.seal("shop/KRW 1; shop/None 2")
+    payroll.release()
+    assert payroll.send() == "shop/KRW=1 shop/None=2"
+
+
+def test_payment__is_booked_in_its_own_currency_while_its_period_is_redone(payroll):
+    booked = []
+    payroll.seal("ann 70", currency="currency")
+    payroll.release()
+    payroll.send(record=cancel_payout)
+    payroll.query("UPDATE leasehold_test_transfer SET fence = 0")
+    payroll.start_over()
+    payroll.send(record=lambda _, transfer, __: booked.append((transfer.payee, transfer.currency)))
+    assert booked == [("ann", "KRW")]
+
+
+def test_record__that_coincides_with_a_start_over_raises_no_alarm(released, caplog):
+    start_over = "UPDATE leasehold_test_job SET state = 'mixed' WHERE part = '' AND run = ?"
+
+    def record(connection, *_):
+        connection.execute(start_over, [released.stored(f"{KIND}/pay/{JUNE}")])
+        connection.execute("DELETE FROM payout")
+
+    assert (released.send(record=record), caplog.messages) == ("ann=70", [])
+    released.start_over()
+    released.seal("ann 70")
+    assert released.kit.report(KIND, f"pay/{JUNE}") is None
+
+
+def test_redo_with_another_payee__is_sent_if_nobody_was_paid_before(released):
+    released.start_over()
+    released.earn("ann 70 note=s1")
+    released.settle(seal=leasehold.Seal(payee="note", amount="amount"))
+    assert (released.release(), released.send(payee="note")) == ("FINISHED", "s1=70")
+
+
+def test_hold__is_no_warning_but_a_cancellation_is(released, caplog):
+    released.send(hold=lambda *_: "unverified")
+    released.send(hold=cancel_payout)
+    (warning,) = caplog.messages
+    assert "the application has cancelled it" in warning
+
+
+def test_stopped_transfer__says_that_an_operator_has_stopped_it(released):
+    released.kit.lease("transfers", REFERENCE)._remembered = {"stopped": True}
+    assert released.send() == "" and "an operator has stopped it" in reason(released)
+
+
+def test_notice_for_a_lost_answer__gives_the_booking_its_receipt(released):
+    receipts = []
+    released.send(lambda _: 1 / 0)
+    released.notice(REFERENCE, "r-1")
+    released.send(record=lambda _, __, receipt: receipts.append(receipt))
+    assert receipts == ["r-1"]
+
+
+def test_item_that_the_outbox_has_not_sent__leaves_the_coordinators_record_alone(released):
+    released.kit.lease("transfers", REFERENCE)._remembered = {"payment": 2}
+    released.kit._outboxes._sent.clear()
+    failures = released.listen("fail")
+    assert released.send() == "" and "transfer" not in failures[0]

@@ -1,6 +1,8 @@
 """Every row of transfers.txt, and what a Sender has committed when it calls the bank."""
 
+import contextlib
 import datetime
+import sqlite3
 
 import pytest
 from payroll import JUNE, KIND
@@ -15,6 +17,24 @@ REFERENCE = f"{RUN}/ann"
 ERRORS = {"refused": leasehold.TransferRefused, "unavailable": leasehold.BankUnavailable, "error": OSError}
 ERRORS["closed"] = leasehold.BankUnavailable("outside business hours", new_key=True)
 HOLD_ERRORS = {"cancelled": leasehold.TransferCancelled, "unsure": OSError}
+RELEASES = {}
+"""For each amount that ann was released with: a copy of the database, the prefix of its runs, and the payload."""
+
+
+def release_or_restore(payroll, amount):
+    """A release takes several times as long as a transfer, so the table's rows share one for each amount."""
+    with contextlib.closing(payroll.connect()) as connection:
+        if amount in RELEASES:
+            copy, payroll.kit._backend.job_prefix, payload = RELEASES[amount]
+            copy.backup(connection)
+            payroll.kit.item()  # The stored records have the first fence, and the Sender must get a later one.
+            leasehold.Outbox("transfers").enqueue(connection, REFERENCE, payload)
+            connection.commit()
+        else:
+            payroll.seal(f"ann {amount}")
+            payroll.release()
+            connection.backup(copy := sqlite3.connect(":memory:"))
+            RELEASES[amount] = copy, payroll.stored(""), dict(payroll.kit.lease("transfers", REFERENCE).payload)
 
 
 def store_record(payroll, record, fence=1):
@@ -57,8 +77,7 @@ def options_of(found, answer, calls):
 def test_transfer(payroll, row):
     (record, due, found, answer), calls = row[:4], []
     amount = due if due[-1].isdigit() else "70"
-    payroll.seal(f"ann {amount}")
-    payroll.release()
+    release_or_restore(payroll, amount)
     if due == "redone":
         payroll.edit_record("state = 'mixed'")
     payroll.kit.forward("transfers")
