@@ -1,7 +1,5 @@
 """Makes the mutants of a Python module with mutmut. Each changes one decision, or removes one refusal."""
 
-import gc
-import types
 from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
@@ -12,35 +10,17 @@ from mutmut.mutation import mutators
 from mutmut.mutation.file_mutation import MutationVisitor
 from mutmut.mutation.pragma_handling import get_ignored_lines
 
+from python_sources import Probe
+
 
 class Mutant(NamedTuple):
     path: Path
     kind: str
     replaced: CodeRange
     replacement: str
-    lines: range
-    """Only a test that runs one of these lines can notice the mutant."""
-
-    def install(self) -> None:
-        """Gives the loaded module's functions their mutated code, for the rest of this process."""
-        lines = self.path.read_text(encoding="utf-8").splitlines(keepends=True)
-        start, end = self.replaced.start, self.replaced.end
-        text = lines[start.line - 1][: start.column] + self.replacement + lines[end.line - 1][end.column :]
-        lines[start.line - 1 : end.line] = [text]
-        module = compile("".join(lines), self.path, "exec")
-        mutated = {(code.co_qualname, code.co_firstlineno): code for code in _nested_code(module)}
-        for function in gc.get_objects():
-            if type(function) is types.FunctionType and function.__code__.co_filename == str(self.path):
-                code = function.__code__
-                function.__code__ = mutated.get((code.co_qualname, code.co_firstlineno), code)
-
-
-def _nested_code(code: types.CodeType) -> Iterator[types.CodeType]:
-    """Yields the named functions and methods. The code of each contains that of its lambdas and inner functions."""
-    for constant in code.co_consts:
-        if isinstance(constant, types.CodeType) and "<" not in constant.co_qualname:
-            yield constant
-            yield from _nested_code(constant)
+    probe: Probe
+    truths: tuple[bool, ...]
+    """Only a test in which the probe has one of these values can notice the mutant."""
 
 
 def _skip_branch(node: cst.If) -> Iterator[cst.If]:
@@ -88,4 +68,11 @@ def mutants_of(path: Path) -> Iterator[Mutant]:
         if kind in ("branch", "choice"):
             original, mutated = original.test, mutated.test
         text = tree.module.code_for_node(mutated)
-        yield Mutant(path, kind, positions[original], text if kind == "raise" else f"({text})", lines)
+        place = positions[original]
+        if kind == "raise":
+            yield Mutant(path, kind, place, text, Probe(path, place, is_statement=True), (True,))
+        elif kind == "and-or":
+            yield Mutant(path, kind, place, f"({text})", Probe(path, positions[original.left]), (True, False))
+        else:
+            is_forced_false = isinstance(mutated.operator, cst.And)
+            yield Mutant(path, kind, place, f"({text})", Probe(path, place), (is_forced_false,))

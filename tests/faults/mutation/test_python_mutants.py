@@ -1,4 +1,4 @@
-# ctest: LABEL mutation,long TIMEOUT 7200 TAKES 1500 BUSY
+# ctest: LABEL mutation,long TIMEOUT 7200 TAKES 2400 BUSY
 """The Python client's tests without a server notice a changed decision or a removed refusal. See tests/README.md."""
 
 import hashlib
@@ -16,7 +16,7 @@ from processes import run
 HERE = Path(__file__).resolve().parent
 REQUIREMENTS = [HERE / "requirements.txt", ROOT / "tests/clients/attempts/requirements.txt"]
 NOTICED = ("killed", "hung")
-LEAST_SHARE = 0.7  # This counts all mutants, including those in code that runs only with a server.
+LEAST_SHARE = 0.88  # This counts all mutants, including those in code that runs only with a server.
 
 
 def environment():
@@ -30,7 +30,7 @@ def environment():
 
 def try_mutants(scratch, patterns, sample):
     python = ["env", f"PYTHONPATH={HERE}", "PYTEST_ADDOPTS=", f"TMPDIR={scratch}", environment() / "bin/python", "-B"]
-    pytest = ["-m", "pytest", "-q", "--tb=no", "-p", "no:cacheprovider", "-p", "python_runner"]
+    pytest = ["-m", "pytest", "-q", "--tb=no", "-p", "no:cacheprovider", "-p", "no:django", "-p", "python_runner"]
     files = [f"--basetemp={scratch}/tests", f"--verdicts={scratch}/verdicts"]
     choice = [f"--mutants={patterns}", f"--sample={sample}", f"--sample-seed={SEED}"]
     run([*python, *pytest, *files, *choice], cwd=ROOT / "clients/python", limit=7000)
@@ -59,4 +59,6 @@ def test_mutants__are_noticed(tmp_path):
     print(report)
     (ROOT / "build/python-mutants.txt").write_text(report, encoding="utf-8")
     assert [mutant for mutant in mutants if mutant["verdict"] == "broken"] == []
-    assert share_noticed(mutants) >= LEAST_SHARE
+    is_whole_run = not patterns and sample == "0"
+    if is_whole_run:  # A single module or a small sample can be far below the share of all mutants.
+        assert share_noticed(mutants) >= LEAST_SHARE
