@@ -147,6 +147,7 @@ def test_link__keeps_its_target_out_of_the_queue_and_protects_its_thumbnails(sit
     assert site.report(queue="docs/a", confirm=lambda _: False)["docs/a"].startswith("skipped: a link leads to it")
     site.enqueue("docs/link")
     assert site.report()["docs/a.small"].startswith("derived")
+    assert site.report()["docs/a"] == "derived: a link that may come back leads to it"
 
 
 @pytest.mark.parametrize("target", ["docs/a", "gone", "../db"])

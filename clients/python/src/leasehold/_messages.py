@@ -191,6 +191,7 @@ COLUMN_NOT_TEXTUAL = Message(None, "{0} holds numbers or times, so it keeps no f
 URL_BASE_INVALID = Message(None, "a base must be a URL or begin with /, as https://cdn.example/media/ does: {0}")
 VERSIONS_UNCHECKED = Message(None, "{0}; any old versions remain, because the store does not list them: {1}")
 NAMED_OTHERWISE = Message(None, "{0}, as {1}")
+TARGET_OF_LINK = Message(None, "a link that may come back leads to it")
 DERIVED_FROM = Message(None, "its name seems to be derived from {0}, which is in use or may come back; if it is not needed, erase it")
 COLUMN_FOUND = Message(None, "{0} {1} of the names, such as {2} (declare the column if its rows need the files; ignore it if it is a log or an index of thumbnails, which would keep replaced files for good, and list the thumbnails' folder as files to keep)")
 NOTHING_TO_REMOVE = Message(None, "nothing would be removed, because the store does not have it")

@@ -82,6 +82,8 @@ class Orphans:
                 continue
             elif stage == "restored":
                 yield Finding("orphan", key, size, messages.RESTORED_BY_OPERATOR())
+            elif originals.get(name) == name:  # Among the unused files, only a link's target is an original.
+                yield Finding("derived", key, size, messages.TARGET_OF_LINK())
             elif name in originals:
                 yield Finding("derived", key, size, messages.DERIVED_FROM(originals[name]))
             elif stage == "new":

@@ -173,6 +173,14 @@ class FileNamesTest {
     }
 
     @Test
+    void theReportKeepsTheTargetOfAQueuedLink() throws Exception {
+        try (var site = new FileSite(folders).withLinks()) {
+            site.enqueue("docs/link");
+            assertEquals("derived: a link that may come back leads to it", site.report().get("docs/a"));
+        }
+    }
+
+    @Test
     void anErasureNamesATargetOutsideTheStore() throws Exception {
         try (var site = new FileSite(folders).withLinks()) {
             Path outside = Files.createFile(site.root.resolveSibling("volume/scan"));

@@ -106,6 +106,9 @@ final class Orphans implements Closeable {
                 continue;
             } else if (file.stage == Stage.RESTORED) {
                 out.accept(file.line("orphan", Messages.RESTORED_BY_OPERATOR.of()));
+            } else if (file.key.equals(originals.get(file.key))) {
+                // Among the unused files, only a link's target is an original.
+                out.accept(file.line("derived", Messages.TARGET_OF_LINK.of()));
             } else if (originals.containsKey(file.key)) {
                 out.accept(file.line("derived", Messages.DERIVED_FROM.of(originals.get(file.key))));
             } else if (file.stage == Stage.NEW) {

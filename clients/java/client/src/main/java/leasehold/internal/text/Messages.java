@@ -183,6 +183,7 @@ public interface Messages {
     Message URL_BASE_INVALID = new Message(null, "a base must be a URL or begin with /, as https://cdn.example/media/ does: {0}");
     Message VERSIONS_UNCHECKED = new Message(null, "{0}; any old versions remain, because the store does not list them: {1}");
     Message NAMED_OTHERWISE = new Message(null, "{0}, as {1}");
+    Message TARGET_OF_LINK = new Message(null, "a link that may come back leads to it");
     Message DERIVED_FROM = new Message(null, "its name seems to be derived from {0}, which is in use or may come back; if it is not needed, erase it");
     Message COLUMN_FOUND = new Message(null, "{0} {1} of the names, such as {2} (declare the column if its rows need the files; ignore it if it is a log or an index of thumbnails, which would keep replaced files for good, and list the thumbnails' folder as files to keep)");
     Message NOTHING_TO_REMOVE = new Message(null, "nothing would be removed, because the store does not have it");
