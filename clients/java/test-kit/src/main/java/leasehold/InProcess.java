@@ -40,6 +40,7 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 /** Takes the place of Kafka, the coordinator and the SQL gate. Its monitor is taken after a link's, never before. */
 final class InProcess implements Backend {
     private static final long POLL_MS = 10;
+    private static final JsonNode END_OF_POLL = Wire.JSON.missingNode();
 
     final Decisions decisions = new Decisions(this::deliver);
     /** The newest grant of each lease, and how to take it from its holder. */
@@ -89,6 +90,11 @@ final class InProcess implements Backend {
             @Override
             public List<JsonNode> poll(Supplier<Set<String>> awaited) {
                 return receive(inbox);
+            }
+
+            @Override
+            public void beforeClose() {
+                inbox.add(END_OF_POLL);
             }
 
             @Override
@@ -273,6 +279,7 @@ final class InProcess implements Backend {
             if (first != null) {
                 records.add(first);
                 inbox.drainTo(records);
+                records.remove(END_OF_POLL);
             }
         } catch (InterruptedException interrupt) {
             Thread.currentThread().interrupt();

@@ -216,6 +216,8 @@ public final class Link {
             await(() -> commands.values().stream().allMatch(command -> command.deliveries > 0), RESEND_MS);
             isClosed = true;
         });
+        wake();
+        channel.beforeClose();
         try {
             timerThread.join();
             readerThread.join(RESEND_MS);

@@ -24,6 +24,9 @@ public interface Transport {
 
         default void wake() {}
 
+        /** The link is closed, so the present poll need not wait any longer. */
+        default void beforeClose() {}
+
         /** Called on the thread that polls. */
         void stopReading();
 
