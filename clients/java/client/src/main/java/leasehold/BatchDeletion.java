@@ -190,7 +190,7 @@ final class BatchDeletion {
     }
 
     private void restoreEarly() throws InterruptedException {
-        if (options.hasQuarantine() && !lease.client.backend.isInProcess() && engine.earlyRestore.isDue()) {
+        if (options.hasQuarantine() && !lease.client.backend.isInProcess() && engine.earlyRestore.isDue(Link.now())) {
             int restored = engine.earlyRestore.run(context, keys);
             for (int i = 0; i < restored; i++) {
                 lease.client.observer.deletionEnded(kind, "restored");

@@ -51,9 +51,9 @@ final class ColumnSearch implements Closeable {
         }
     }
 
-    void run(Consumer<Finding> out, Consumer<String> progress) throws Exception {
+    void run(List<TableColumn> textColumns, Consumer<Finding> out, Consumer<String> progress) throws Exception {
         Set<String> declared = context.database.query(context.references::labels);
-        List<TableColumn> columns = new ArrayList<>(context.database.query(Catalog::textColumns));
+        List<TableColumn> columns = new ArrayList<>(textColumns);
         columns.removeIf(column -> declared.contains(column.label()) || context.references.scope().ignores(column));
         long deadline = Link.now() + TOTAL_S * 1000L;
         for (int i = 0; i < columns.size(); i++) {

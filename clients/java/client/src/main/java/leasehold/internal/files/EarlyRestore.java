@@ -20,8 +20,7 @@ public final class EarlyRestore {
     private long dueAt;
 
     /** The worker asks before each key, so a long pause between two calls means that it was idle. */
-    public synchronized boolean isDue() {
-        long now = Link.now();
+    public synchronized boolean isDue(long now) {
         boolean wasIdle = now - askedAt >= IDLE_MS;
         boolean isDue = now >= dueAt;
         askedAt = now;

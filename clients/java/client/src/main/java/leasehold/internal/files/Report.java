@@ -70,7 +70,7 @@ public final class Report {
             compare();
             orphans.classify(aliases);
             emitRemarks();
-            search.run(out, progress);
+            search.run(context.database.query(Catalog::textColumns), out, progress);
             orphans.byFolder(Objects.toString(queue, ""), search.found);
             emitTotals();
             if (queue != null) {
