@@ -12,6 +12,7 @@ import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.Socket;
 import java.net.URI;
+import java.net.http.HttpConnectTimeoutException;
 import org.junit.jupiter.api.Test;
 
 class ConnectErrorsTest {
@@ -34,6 +35,11 @@ class ConnectErrorsTest {
         } finally {
             bank.stop(0);
         }
+    }
+
+    @Test
+    void aTimeoutWhileConnectingHasSentNothing() {
+        assertTrue(BankUnavailableException.neverConnected(new HttpConnectTimeoutException("timed out")));
     }
 
     private static boolean neverConnected(String url) throws IOException {

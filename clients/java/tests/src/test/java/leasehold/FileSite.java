@@ -1,5 +1,6 @@
 package leasehold;
 
+import static leasehold.Payroll.execute;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.nio.file.Files;
@@ -15,6 +16,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
+import leasehold.internal.files.DeleterContext;
+import leasehold.internal.files.Usage;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.OutboxTable;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
@@ -85,8 +88,22 @@ final class FileSite implements AutoCloseable {
 
     void use(String name) throws SQLException {
         String column = name.startsWith("<") ? "body" : "file";
-        Dialect.query(connection, "INSERT INTO document (" + column + ") VALUES (?)", name);
+        execute("INSERT INTO document (" + column + ") VALUES (?)", name);
+    }
+
+    void execute(String sql, Object... values) throws SQLException {
+        Dialect.query(connection, sql, values);
         connection.commit();
+    }
+
+    /** Returns what a worker without a quarantine works with. */
+    DeleterContext context(FileColumns columns, Store files) {
+        return new DeleterEngine(new DeleterOptions(columns, files::delete, files)).context(client, "files");
+    }
+
+    /** Returns the keys that the columns name. */
+    Set<String> findUsed(FileColumns columns, List<String> keys) throws Exception {
+        return Usage.findUsed(columns, connection, keys).keySet();
     }
 
     void useAll(String names) throws SQLException {

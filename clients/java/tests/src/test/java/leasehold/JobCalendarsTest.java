@@ -6,8 +6,10 @@ import static leasehold.Payroll.NAME;
 import static leasehold.Payroll.RUN;
 import static leasehold.Refusals.assertContains;
 import static leasehold.Refusals.assertFinding;
+import static leasehold.RuleTables.words;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.time.Instant;
 import java.util.List;
@@ -113,6 +115,63 @@ class JobCalendarsTest {
     }
 
     @Test
+    void aHalfPaidPeriodKeepsItsEndWhenTheClocksChange() {
+        payroll.crashAt(1, job("2026-04-02", months("2026-03", "UTC")));
+        assertFinding("zone_changed", "half paid",
+                () -> job("2026-04-02", months("2026-03", "Europe/London")).execute(payroll::pay));
+    }
+
+    @Test
+    void aNeighborThatMustStartOverHasNoBoundsToKeep() {
+        payroll.crashAt(1, inJuly());
+        payroll.editRecord("state = 'mixed'");
+        assertEquals(JobOutcome.FINISHED, job("2026-08-01", months("2026-07", "Asia/Seoul")).execute(payroll::pay));
+        assertEquals(List.of(), payroll.traffic.reported("changed"));
+    }
+
+    @Test
+    void aFinishThatTheRecordHasMissedHoldsUpNothing() {
+        inJuly().execute(payroll::pay);
+        payroll.editRecord("state = 'complete'");
+        assertEquals(JobOutcome.FINISHED, job("2026-08-01", months(JUNE, "UTC")).execute(payroll::pay));
+        assertEquals(3, payroll.traffic.sent("start").size());
+    }
+
+    @Test
+    void aQueryThatIsAddedAfterTheLastChunkIsNotComparedLater() {
+        assertThrows(Payroll.Crash.class, () -> inJuly().execute(job -> {
+            doNothing(job);
+            throw new Payroll.Crash();
+        }));
+        assertEquals(List.of(), findLateChanges("2026-07-01"));
+        assertEquals("finished", payroll.recorded("state"));
+    }
+
+    @Test
+    void aDigestOfAnotherServersFormIsReplacedWithoutAnAlarm() {
+        findLateChanges("2026-07-01");
+        payroll.editRecord("last_position = regexp_replace(last_position, '(watched.:..)(\\w+.:.)', '$1h64:$2h64:')");
+        assertEquals(List.of(), findLateChanges("2026-07-02"));
+        payroll.query("INSERT INTO statement VALUES (?, 1)", JUNE);
+        assertEquals(1, findLateChanges("2026-07-04").size());
+    }
+
+    @Test
+    void aWatchedQueryGetsAnInstantInTheColumnsZone() {
+        String query = "SELECT * FROM earning WHERE CAST(? AS timestamp) = TIMESTAMP '2026-05-31 14:30:00'";
+        JobCall call = job("2026-07-01", months(JUNE, "UTC").columnZone("Pacific/Marquesas"))
+                .watch(query, period -> List.of(period.start().toInstant()));
+        payroll.hooks.put(1, () -> payroll.earn("ann 10"));
+        assertThrows(BasisChangedException.class, () -> call.execute(payroll::pay));
+    }
+
+    @Test
+    void aReleaseInheritsTheDefaultCatchUp() {
+        inJuly().output("payout.period").seal("payee", "amount").execute(payroll::pay);
+        assertEquals(JobOutcome.FINISHED, payroll.client.job("send").after("pay").release("transfers", any -> true));
+    }
+
+    @Test
     void aLeftOverPeriodOfTheCalendarIsRefused() {
         payroll.leftOverPeriods = Set.of("2026-05", "May");
         assertEquals(JobOutcome.FINISHED, inJuly().execute(JobCalendarsTest::doNothing));
@@ -135,6 +194,7 @@ class JobCalendarsTest {
         payroll.kit.cancel(KIND, NAME);
         assertEquals(JobOutcome.STOPPED, job("2026-08-01", months(JUNE, "UTC")).execute(payroll::pay));
         assertEquals(1, payroll.traffic.sent("start").size());
+        assertEquals(1, payroll.log.count("holds up 1 later"));
     }
 
     @Test

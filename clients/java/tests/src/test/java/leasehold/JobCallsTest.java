@@ -8,13 +8,17 @@ import static leasehold.Refusals.assertContains;
 import static leasehold.Refusals.assertFinding;
 import static leasehold.Refusals.assertRefused;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import leasehold.internal.link.Wire;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -58,12 +62,89 @@ class JobCallsTest {
     }
 
     @Test
+    void aCallDoesNotWaitForItsOwnClient() {
+        payroll.client.run(KIND, NAME).start();
+        assertEquals(JobOutcome.ELSEWHERE, payroll.job().execute(payroll::pay));
+        assertEquals(0, payroll.log.count("waits for"));
+    }
+
+    /** The holder's term grows with each refusal, until an operator pauses the kind. */
+    @ParameterizedTest
+    @CsvSource({"pay/2026-06, ELSEWHERE, 2", "other, STOPPED, 3"})
+    void aCallWaitsUntilItsPeriodsHolderRenews(String holder, JobOutcome outcome, int questions) {
+        payroll.kit.run(KIND, holder, "contract/1");
+        var refusals = new AtomicInteger();
+        payroll.traffic.editAnswer = answer -> {
+            if (answer.get("held_by") instanceof ObjectNode lease) {
+                lease.put("until", Instant.ofEpochSecond(refusals.incrementAndGet()).toString());
+                if (refusals.get() == 3) {
+                    answer.put("reason", "paused");
+                }
+            }
+        };
+        assertEquals(outcome, payroll.job().ttl(Duration.ofSeconds(1)).execute(payroll::pay));
+        assertEquals(questions, refusals.get());
+    }
+
+    @Test
+    void aFencedTablesRefusalMeansALostLease() {
+        assertRefused("a fenced table refused", () -> payroll.job().execute(
+                job -> job.step("pay", () -> Payroll.execute(job, "CALL SIGNAL('LE101', 'revoked')"))));
+    }
+
+    @Test
+    void aRowThatTheDatabaseRefusesIsAnError() {
+        call();
+        payroll.query("ALTER TABLE leasehold_job ADD CHECK (state <> 'calendar')");
+        payroll.kit.setTime(Instant.parse("2026-07-02T00:00:00Z"));
+        JobCall call = payroll.client.job("other", JobCalendar.of(Every.MONTH, JUNE, "UTC")).reads();
+        assertRefused("Check constraint", () -> call.execute(payroll::pay));
+    }
+
+    @Test
+    void anInvalidOutputOrDelayIsRefused() {
+        var calendar = JobCalendar.of(Every.MONTH, JUNE, "UTC");
+        assertRefused("invalid output", () -> payroll.job().output("?"));
+        assertRefused("need the zone", () -> payroll.client.job("pay", calendar).output("payout WHERE at < :end"));
+        assertRefused("366 days", () -> calendar.delay(Duration.ofDays(367)));
+    }
+
+    @Test
+    void aFollowerTakesNoLeaseWhileItWaitsAndSaysWhenItStopsWaiting() {
+        JobCall follower = payroll.job().after("import");
+        follower.execute(payroll::pay);
+        assertEquals(List.of(), payroll.traffic.sent("start"));
+        payroll.client.job("import", JUNE).reads().execute(job -> job.step("load", () -> { }));
+        follower.execute(payroll::pay);
+        assertFalse(payroll.traffic.last("report").has("code"));
+        assertFalse(payroll.traffic.last("start").has("payload"));
+    }
+
+    @Test
+    void aCorrectJobLogsNoWarning() {
+        long ofKit = payroll.log.count("[WARN]");
+        payroll.job().seal("payee", "amount").execute(payroll::pay);
+        payroll.release();
+        payroll.send();
+        assertEquals(ofKit, payroll.log.count("[WARN]"));
+    }
+
+    @Test
+    void aNewJobAsksOnlyOnceWhetherItsNameIsFree() {
+        payroll.databaseIdentity = "production";
+        payroll.kit.setTime(Instant.parse("2026-07-02T00:00:00Z"));
+        payroll.client.job("pay", JobCalendar.of(Every.MONTH, JUNE, "UTC")).reads().execute(payroll::pay);
+        assertEquals(1, payroll.traffic.reported("new").size());
+    }
+
+    @Test
     void aPeriodThatIsFinishedClosedOrWaitingTakesNoLease() {
         assertEquals(JobOutcome.NOT_READY, payroll.job().readyWhen(period -> false).execute(payroll::pay));
         assertEquals(JobOutcome.FINISHED, call());
         assertEquals(JobOutcome.ALREADY_FINISHED, call());
         payroll.editRecord("state = 'closed'");
         assertEquals(JobOutcome.STOPPED, call());
+        assertEquals(1, payroll.log.count("by an operator"));
         assertEquals(1, payroll.traffic.sent("start").size());
     }
 
@@ -136,6 +217,8 @@ class JobCallsTest {
         payroll.crashAt(1, payroll.job());
         payroll.query("UPDATE leasehold_job SET fence = 90 WHERE part = ?", part);
         assertThrows(LeaseLostException.class, this::call);
+        payroll.client.close(); // The report is sent without waiting for its answer.
+        assertEquals(90, payroll.traffic.last("report").path("highest_fence").asInt());
         assertEquals("0 chunks", payroll.traffic.last("fail").path("progress").asText());
         assertEquals("1", payroll.paid(JUNE));
     }

@@ -7,13 +7,17 @@ import static leasehold.Payroll.execute;
 import static leasehold.Refusals.assertContains;
 import static leasehold.Refusals.assertFinding;
 import static leasehold.Refusals.assertRefused;
+import static leasehold.RuleTables.words;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import leasehold.internal.jdbc.Dialect;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -80,6 +84,7 @@ class JobLoopsTest {
             goRound(job);
         }));
         assertEquals("mixed failed check_failed", payroll.ending());
+        assertTrue(payroll.traffic.last("fail").path("reason").asText().startsWith("its part 'main' returned"));
         assertRefused("needs an operator", () -> call.execute(payroll::pay));
     }
 
@@ -211,6 +216,7 @@ class JobLoopsTest {
     void aLoopThatNeverUsesItsConnectionIsNotContinued() {
         payroll.kit.crashAfter(KIND, NAME, 1);
         assertThrows(LeaseLostException.class, () -> bare().execute(job -> job.inChunks(0, position -> position + 1)));
+        assertEquals(1, payroll.log.count("a crash will make it start over"));
         assertFinding("basis_changed", "writes without a position", () -> bare().execute(payroll::pay));
     }
 
@@ -285,5 +291,82 @@ class JobLoopsTest {
             assertTrue(stopper.isAlive());
         });
         assertEquals(JobOutcome.STOPPED, payroll.job().execute(payroll::pay));
+    }
+
+    @Test
+    void aShutdownFromInsideAChunkDoesNotWaitForItself() {
+        payroll.hooks.put(0, () -> payroll.client.stopJobs(Duration.ofMillis(1)));
+        assertEquals(JobOutcome.STOPPED, payroll.job().execute(payroll::pay));
+        assertEquals(0, payroll.log.count("have not reached"));
+    }
+
+    @Test
+    void aShutdownThatRunsOutOfTimeSaysSo() {
+        Runnable stop = () -> payroll.client.stopJobs(Duration.ofMillis(1));
+        payroll.hooks.put(0, () -> CompletableFuture.runAsync(stop).join());
+        assertEquals(JobOutcome.STOPPED, payroll.job().execute(payroll::pay));
+        assertEquals(1, payroll.log.count("have not reached"));
+    }
+
+    @Test
+    void aRemotePartKnowsItsPeriodsBoundsOnlyInItsChunks() {
+        payroll.kit.setTime(Instant.parse("2026-07-02T00:00:00Z"));
+        payroll.client.job("pay", JobCalendar.of(Every.MONTH, JUNE, "UTC")).reads().execute(job -> {
+            JobPart part = job.part("main");
+            part.inChunks(payroll.client, 0, position -> {
+                assertEquals(job.start(), part.start());
+                return null;
+            });
+            job.check(() -> {
+                assertRefused("only inside a chunk", part::start);
+                return true;
+            });
+        });
+        assertEquals("finished finished", payroll.ending());
+    }
+
+    @Test
+    void aRemotePartMayDeleteTheRowsOfAnEarlierStep() {
+        payroll.job().execute(job -> {
+            payroll.pay(job);
+            JobPart part = job.part("prune");
+            part.inChunks(payroll.client, 1, amount -> {
+                Dialect.query(part.connection(), "DELETE FROM payout WHERE amount = ?", amount);
+                return amount == 1 ? 2 : null;
+            });
+        });
+        assertEquals("3", payroll.paid(JUNE));
+    }
+
+    @Test
+    void aBlockAfterAPartWasHandedOutMarksThePeriod() {
+        assertThrows(Payroll.Crash.class, () -> bare().execute(job -> runSteps(job, "a b:2 crash")));
+        assertRefused("3 parts instead of 2", () -> bare().execute(job -> {
+            job.part("a");
+            runSteps(job, "b:3");
+        }));
+        assertEquals("mixed free basis_changed", payroll.ending());
+    }
+
+    @Test
+    void aCycleThatIsFoundDuringAShutdownStillFailsForGood() {
+        payroll.hooks.put(1, () -> payroll.client.stopJobs(Duration.ZERO));
+        assertThrows(CheckFailedException.class, () -> payroll.job().execute(job -> job.inChunks(0, position -> {
+            payroll.payNext(job.connection(), JUNE, position);
+            if (position == 1) {
+                CompletableFuture.runAsync(() -> assertRefused("shutting down", () -> runSteps(job, "b"))).join();
+            }
+            return 1 - position;
+        })));
+        assertEquals("mixed failed check_failed", payroll.ending());
+    }
+
+    @Test
+    void theProgressNamesEachStep() {
+        assertThrows(Payroll.Crash.class, () -> bare().execute(job -> {
+            runSteps(job, "a");
+            job.step("b", () -> runSteps(job, "crash"));
+        }));
+        assertEquals("a: done; b: 0 chunks", payroll.traffic.last("fail").path("progress").asText());
     }
 }

@@ -4,6 +4,7 @@ import static leasehold.Payroll.JUNE;
 import static leasehold.Payroll.RUN;
 import static leasehold.Refusals.assertContains;
 import static leasehold.Refusals.assertRefused;
+import static leasehold.RuleTables.words;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
@@ -61,6 +62,7 @@ class JobStatementsTest {
     void codeThatWritesWithoutAChunkFailsForGood() {
         assertEquals(JobOutcome.NOT_READY, bare().execute(job -> commitApart(1, "SELECT 1")));
         assertRefused("Write the output in inChunks", () -> bare().execute(job -> jdbc.update(AUDIT)));
+        assertEquals(1, payroll.log.count("wrote outside its chunks"));
         assertEquals("mixed failed outside_chunks", payroll.ending());
     }
 
@@ -118,6 +120,59 @@ class JobStatementsTest {
         crashAfterUsing(payroll.job(), "advance", "payout");
         payroll.job().execute(payroll::pay);
         assertContains("[protection_unchecked]", doubts());
+    }
+
+    @Test
+    void anUpdateInAnotherTransactionIsNoDoubtIfTheChunksWritesAreUnknown() {
+        payroll.hooks.put(1, () -> commitApart(1, "UPDATE advance SET amount = 0"));
+        bare().execute(payroll::pay);
+        assertEquals("[]", doubts());
+    }
+
+    @Test
+    void aStartOverGoesOnIfTheServerHidesWhatTheDiscardWrites() {
+        crashAfterUsing(payroll.job(), "payout", "advance");
+        payroll.assertFinishes(payroll.job().version(1), "1 2 3");
+    }
+
+    @Test
+    void aTransactionThatTheCodeHasMarkedForRollbackKeepsThePeriodOpen() {
+        assertRefused("its transaction rolled back", () -> bare().execute(job -> {
+            payroll.pay(job);
+            new TransactionTemplate(spring.manager).executeWithoutResult(status -> {
+                jdbc.update(AUDIT);
+                status.setRollbackOnly();
+            });
+        }));
+        assertEquals("working free", payroll.ending());
+    }
+
+    @Test
+    void outputThatIsWrittenApartAndDeclaredWronglyBlocksThePeriod() {
+        assertRefused("the declared output may be wrong", () -> bare().output("payout.period").execute(
+                job -> job.inChunks(0, position -> {
+                    commitApart(1 - position, AUDIT);
+                    return position == 0 ? 1 : null;
+                })));
+    }
+
+    @Test
+    void anInstantThatIsBoundWithACalendarIsNoDoubt() {
+        TimeZone hostZone = TimeZone.getDefault();
+        TimeZone.setDefault(TimeZone.getTimeZone("UTC"));
+        try {
+            payroll.kit.setTime(Instant.parse("2026-07-02T00:00:00Z"));
+            var calendar = JobCalendar.of(Every.MONTH, JUNE, "UTC").columnZone("UTC");
+            var converter = new GregorianCalendar(TimeZone.getTimeZone("Asia/Seoul"));
+            payroll.client.job("pay", calendar).reads().application(spring.application).execute(job -> {
+                var bound = Timestamp.from(job.start().toInstant());
+                job.step("read", () -> jdbc.query("SELECT 1 FROM earning WHERE CURRENT_TIMESTAMP >= ?",
+                        statement -> statement.setTimestamp(1, bound, converter), row -> { }));
+            });
+        } finally {
+            TimeZone.setDefault(hostZone);
+        }
+        assertEquals("[]", doubts());
     }
 
     @ParameterizedTest

@@ -1,5 +1,7 @@
 package leasehold;
 
+import static leasehold.RuleTables.rows;
+import static leasehold.RuleTables.words;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
@@ -45,11 +47,13 @@ final class Payroll implements AutoCloseable {
     static final HikariDataSource DATABASE = new HikariDataSource();
 
     static {
-        DATABASE.setJdbcUrl(Objects.toString(System.getenv("PAYROLL_DATABASE"), "jdbc:h2:mem:payroll"));
+        String h2 = "jdbc:h2:mem:payroll;QUERY_CACHE_SIZE=100"; // By default, H2 would parse most statements anew.
+        DATABASE.setJdbcUrl(Objects.toString(System.getenv("PAYROLL_DATABASE"), h2));
     }
 
     static final class Crash extends RuntimeException {}
 
+    final Log log = new Log();
     final Traffic traffic = new Traffic();
     final TestLeasehold kit = new TestLeasehold();
     final InProcess backend = (InProcess) kit.client().backend;
@@ -148,6 +152,11 @@ final class Payroll implements AutoCloseable {
         }
     }
 
+    /** Tells this thread's attempt that the first reading of its watched queries has taken an hour. */
+    static void noteSlowQuery() {
+        LeaseScope.leases().get(0).attempt.pace.firstDigestMs = Duration.ofHours(1).toMillis();
+    }
+
     /** The amounts of a period. */
     String paid(String period) {
         return String.join(" ", query("SELECT amount FROM payout WHERE period = ? ORDER BY amount", period))
@@ -229,6 +238,7 @@ final class Payroll implements AutoCloseable {
     public void close() {
         client.close();
         kit.close();
+        log.close();
     }
 
     private final class Records extends JobTable {

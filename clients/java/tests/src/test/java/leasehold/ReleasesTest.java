@@ -2,21 +2,29 @@ package leasehold;
 
 import static leasehold.Payroll.JUNE;
 import static leasehold.Payroll.KIND;
+import static leasehold.Refusals.assertContains;
+import static leasehold.Refusals.assertFinding;
+import static leasehold.Refusals.assertRefused;
+import static leasehold.RuleTables.words;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.time.YearMonth;
 import java.time.ZoneOffset;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import leasehold.internal.job.Application;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
 /** What holds a release, and what a redo pays. test_releases.py has the same for Python. */
 class ReleasesTest {
@@ -42,6 +50,79 @@ class ReleasesTest {
         String seal = payroll.seal("ann 1", "amount");
         assertHeld("NOT_READY", result -> !result.seal().equals(seal));
         assertSends("ann=1");
+    }
+
+    @Test
+    void theKitReleasesWithoutCreatingTables() {
+        Leasehold client = payroll.kit.newClient(Leasehold.builder().database(Payroll.DATABASE));
+        client.job("pay", JUNE).reads().output("payout.period").seal("payee", "amount").execute(payroll::pay);
+        assertEquals(JobOutcome.FINISHED, client.job("send", JUNE).after("pay").release("transfers", result -> true));
+        assertEquals("ready", payroll.kit.state("transfers", Payroll.RUN + "/ann"));
+    }
+
+    @Test
+    void aLoginThatMayNotCreateTablesGetsAllStatementsAtOnce() {
+        payroll.seal("ann 1", "amount");
+        payroll.query("CREATE USER IF NOT EXISTS clerk PASSWORD ''");
+        payroll.query("GRANT SELECT, INSERT, UPDATE, DELETE ON leasehold_job, payout TO clerk");
+        var restricted = new DriverManagerDataSource(Payroll.DATABASE.getJdbcUrl(), "clerk", "");
+        JobCall call = payroll.client.job("send", JUNE).after("pay").database(restricted);
+        var refusal = assertThrows(LeaseException.class, () -> call.release("transfers", result -> true));
+        for (String table : List.of("due", "transfer", "return")) {
+            assertContains("CREATE TABLE IF NOT EXISTS leasehold_" + table, refusal);
+        }
+        assertContains("Not enough rights", refusal);
+        payroll.release();
+        assertRefused("Not enough rights", () -> payroll.job().database(restricted).sealedList());
+    }
+
+    @Test
+    void aListThatCannotSeeWhatWasPaidWarns() {
+        payroll.seal("ann 1", "amount");
+        payroll.release();
+        payroll.query("DROP TABLE leasehold_transfer");
+        assertNull(payroll.job().sealedList().orElseThrow().preview());
+        assertEquals(1, payroll.log.count("cannot see what it has paid"));
+    }
+
+    @Test
+    void aReleaseTakesTheCalendarThatTheApplicationDeclares() {
+        payroll.seal("ann 1", "amount");
+        payroll.kit.setTime(Instant.parse("2026-07-02T00:00:00Z"));
+        payroll.client.job("send").after("pay").application(new Application() {
+            @Override
+            public Job findJob(String kind, String name) {
+                return new Job(KIND, null, this, JobCalendar.of(Every.MONTH, JUNE, "UTC").terms(null));
+            }
+        }).release("transfers", result -> true);
+        assertEquals("ann=1", payroll.send());
+    }
+
+    @Test
+    void aDoubtAboutARedoNamesTheLargestPayments() {
+        payroll.seal("ann 6", "amount");
+        assertSends("ann=6");
+        payroll.startOver();
+        payroll.seal("bo 1; cy 2; di 3", "amount");
+        assertContains("send 3.00 to 'di', 2.00 to 'cy' and 1 more,", payroll.job().result());
+        assertEquals(List.of(), payroll.traffic.reported("changed"));
+    }
+
+    @Test
+    void aRedoWithAnUnusablePayeeIsRefusedInsteadOfDoubted() {
+        payroll.seal("ann 6", "amount");
+        assertSends("ann=6");
+        payroll.startOver();
+        payroll.seal("·ann 6", "amount");
+        assertContains("unusable payee", payroll.release());
+    }
+
+    @Test
+    void aPeriodThatEarlierCodeHasBegunWithoutAPlanIsNotReleased() {
+        payroll.seal("ann 1; bo 2", "amount");
+        payroll.crashAt(1, payroll.client.job("send", JUNE).reads());
+        payroll.query("UPDATE leasehold_job SET last_position = NULL WHERE run LIKE '%/send/%' AND part = ''");
+        assertFinding("sent_by_earlier_code", "has begun to send it", payroll::release);
     }
 
     @Test
@@ -104,6 +185,7 @@ class ReleasesTest {
     void aFaultAtTheFinishNeedsARedoAndNoApproval() {
         payroll.seal("ann 10; ann -", "SUM(amount)");
         assertTrue(payroll.job().result().orElseThrow().doubts().get(0).contains("no amount in a row"));
+        assertEquals(1, payroll.log.count("cannot be released"));
         payroll.query("DELETE FROM payout WHERE amount IS NULL");
         assertHeld("no amount in a row", result -> false);
         payroll.startOver();

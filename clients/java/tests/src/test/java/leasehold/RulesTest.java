@@ -100,6 +100,7 @@ class RulesTest {
     @AfterAll
     void close() {
         client.close();
+        jdbc.execute("DROP TABLE payout");
     }
 
     @TestFactory

@@ -1,5 +1,6 @@
 package leasehold;
 
+import static leasehold.Refusals.assertContains;
 import static leasehold.RuleTables.each;
 import static leasehold.RuleTables.rows;
 import static leasehold.RuleTables.words;
@@ -16,6 +17,8 @@ import leasehold.internal.job.seal.SealFaults;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Every row of seals.txt. tests/clients/money/test_seals_on_servers.py runs it on the servers. */
 class SealsTest {
@@ -127,6 +130,33 @@ class SealsTest {
     void currenciesAreThoseOfTheTable() {
         assertEquals(List.of(codesOf("code"), codesOf("word")),
                 List.of(words(SealFaults.CURRENCIES), words(SealFaults.AMBIGUOUS_CURRENCIES)));
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', value = {"LEFT(payee, 0) | without a payee", "REPEAT(payee, 67) | unusable payee"})
+    void aPayeeThatIsEmptyOrTooLongIsRefused(String payee, String refusal) {
+        try (var payroll = new Payroll()) {
+            payroll.job().seal(payee, "amount").execute(payroll::pay);
+            assertContains(refusal, payroll.release());
+        }
+    }
+
+    @Test
+    void aCurrencyDoesNotHideTheSpaceAfterAPayee() {
+        try (var payroll = new Payroll()) {
+            payroll.seal("ann· 1", "amount", PER_CURRENCY);
+            assertContains("unusable payee", payroll.release());
+        }
+    }
+
+    @Test
+    void aColumnWithTooManyValuesIsNoCurrency() {
+        try (var payroll = new Payroll()) {
+            String rows = "INSERT INTO payout SELECT '2026-06', 'ann', 1, 0, x, NULL FROM SYSTEM_RANGE(1, 51)";
+            payroll.job().seal("payee", "amount").currency("currency")
+                    .execute(job -> job.step("pay", () -> Payroll.execute(job, rows)));
+            assertContains("more than 50 currencies", payroll.release());
+        }
     }
 
     private static List<String> codesOf(String kind) {

@@ -2,73 +2,29 @@ package leasehold;
 
 import static leasehold.Payroll.JUNE;
 import static leasehold.Payroll.KIND;
-import static leasehold.Payroll.NAME;
 import static leasehold.Payroll.RUN;
 import static leasehold.Refusals.assertContains;
 import static leasehold.Refusals.assertFinding;
-import static leasehold.Refusals.assertRefused;
+import static leasehold.RuleTables.words;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
+import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Wire;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** What a release and a Sender write down and tell the coordinator, beside the decisions of transfers.txt. */
-class TransferRecordsTest {
-    private static final String ANN = RUN + "/ann";
-
-    private final Payroll payroll = new Payroll();
-
-    @AfterEach
-    void close() {
-        payroll.close();
-    }
-
-    private void release(String rows, String... sealOptions) {
-        payroll.seal(rows, "amount", sealOptions);
-        payroll.kit.dismissDoubts(KIND, NAME);
-        assertEquals("FINISHED", payroll.release());
-    }
-
-    private String recorded(String columns) {
-        return String.join("; ", payroll.query("SELECT " + columns + " FROM leasehold_transfer ORDER BY payee"));
-    }
-
-    /** Returns what the coordinator is told after one attempt. */
-    private JsonNode attempt(Sender sender) {
-        payroll.send(sender);
-        return payroll.item.verdict.data();
-    }
-
-    private Sender paying(String receipt) {
-        return new Sender(transfer -> receipt);
-    }
-
-    private Sender throwing(Exception error) {
-        return new Sender(transfer -> {
-            throw error;
-        });
-    }
-
-    private void remember(JsonNode fields) {
-        payroll.kit.forward("transfers");
-        payroll.backend.decisions.rows.get("transfers/" + ANN).remembered = fields;
-    }
-
-    private String note() {
-        return payroll.query("SELECT last_position FROM leasehold_job WHERE run LIKE '%~released%'").get(0);
-    }
-
+class TransferRecordsTest extends TransferFixture {
     @Test
     void aReleasePublishesWhatItHasEnqueued() {
         release("ann 1; bo 2; cy 0");
@@ -193,6 +149,110 @@ class TransferRecordsTest {
         assertContains("[amount_negative]", attempt(paying("r-1")));
     }
 
+    /** A transfer that is listed for an operator keeps its place in the outbox, so a release cannot send it anew. */
+    @Test
+    void aNegativeAmountThatARedoCorrectsIsSentOnceAfterARetry() {
+        release("ann -5");
+        payroll.send();
+        payroll.startOver();
+        release("ann 70");
+        assertEquals(List.of("", "dead"), List.of(payroll.send(), payroll.kit.state("transfers", ANN)));
+        payroll.kit.retry("transfers", ANN);
+        assertEquals(List.of("ann=70", "ann=70"), List.of(payroll.send(), payroll.send()));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"70, dropped", "60, differs"})
+    void aStoppedTransferIsComparedWithWhatWasBookedInstead(String booked, String code) {
+        release("ann 70");
+        remember(Wire.object().put("stopped", true).put("booked", booked));
+        assertEquals(code, attempt(paying("r-1")).path("code").asText());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"ann 80, 80.00", "ann 0, 0", ", 70.00"})
+    void aRetryOfATransferThatHasLeftTheOutboxEnqueuesItAgain(String redo, String amount) {
+        release("ann 70");
+        attempt(throwing(new TransferRefusedException("closed")));
+        payroll.startOver();
+        if (redo != null) {
+            release(redo);
+        }
+        synchronized (payroll.backend) {
+            payroll.backend.outbox.clear();
+        }
+        payroll.kit.retry("transfers", ANN);
+        assertEquals("", payroll.send());
+        assertEquals("ready", payroll.kit.state("transfers", ANN));
+        assertEquals(amount, payroll.kit.payload("transfers", ANN).path("amount").asText());
+    }
+
+    @Test
+    void anInterruptedCallIsRecordedAndLeavesTheThreadInterrupted() {
+        release("ann 70");
+        var interrupt = new InterruptedException();
+        interrupt.setStackTrace(new StackTraceElement[0]);
+        JsonNode ending = attempt(throwing(interrupt));
+        assertTrue(Thread.interrupted());
+        assertContains("send raised InterruptedException;", ending);
+        assertEquals("begun 1", recorded("state, sends"));
+    }
+
+    @Test
+    void aBookingThatFailsAfterItsCommitIsNotRepeated() {
+        release("ann 70");
+        Sender sender = paying("r-1").record((connection, transfer, receipt) -> {
+            Dialect.query(connection, "INSERT INTO statement VALUES ('booked', 70)");
+            connection.commit();
+            throw new Payroll.Crash();
+        });
+        assertContains("perhaps in a hook after its commit", attempt(sender));
+        payroll.send(sender);
+        assertEquals(List.of("booked 70"), payroll.query("SELECT * FROM statement"));
+    }
+
+    @Test
+    void aSenderThatLosesItsLeaseInHoldRecordsNothing() {
+        release("ann 70");
+        payroll.send(paying("r-1").hold((connection, transfer) -> {
+            throw new LeaseLostException("lost", null);
+        }));
+        assertEquals("", recorded("state"));
+    }
+
+    @Test
+    void aPaidTransferNeedsNoMatchingPayeeColumn() {
+        release("ann 70");
+        payroll.send();
+        payroll.startOver();
+        release("ann 70");
+        payroll.send(paying("r-2").payee("note"));
+        assertEquals("finished", payroll.kit.state("transfers", ANN));
+    }
+
+    @Test
+    void aRefusalInOneCurrencyDoesNotStopAPaymentInAnother() {
+        release("ann 70", "per", "currency");
+        attempt(throwing(new TransferRefusedException("no such account")));
+        payroll.startOver();
+        release("ann 5 currency=USD", "per", "currency");
+        assertEquals("ann=5USD", payroll.send());
+    }
+
+    @Test
+    void aHeldPayeeWhomARedoOwesNothingIsNotListed() {
+        release("ann 70");
+        attempt(paying("r-1").hold((connection, transfer) -> "unverified"));
+        payroll.startOver();
+        release("ann 0");
+        assertContains("nothing_due", attempt(paying("r-1")));
+    }
+
+    @Test
+    void aReferenceOfAnotherPayeeGivesNoCurrency() {
+        assertNull(new Transfer(ANN + "/KRW", JUNE, "bob", BigDecimal.ONE, "key").currency());
+    }
+
     @Test
     void aStopIsNamedAsTheReason() {
         release("ann 5");
@@ -250,57 +310,5 @@ class TransferRecordsTest {
             return "r-1";
         })));
         assertEquals("undecided", recorded("state"));
-    }
-
-    @Test
-    void aNoticeNeedsTheBanksIdAndIsStoredOnce() {
-        release("ann 70");
-        attempt(paying("r-1"));
-        assertRefused("needs the bank's id", () -> payroll.notice(ANN, " ", null));
-        assertRefused("the reference null or the bank's id 'r-9'", () -> payroll.notice(null, "r-9", null));
-        payroll.notice(ANN, "r-1", "");
-        assertContains("[payee_changed]", attempt(paying("r-2").payee("note")));
-        payroll.kit.retry("transfers", ANN);
-        assertEquals(2, attempt(paying("r-2")).path("payment").asInt());
-        assertEquals("returned null", recorded("state, detail"));
-        payroll.notice(ANN, "r-1", "again");
-        assertEquals("dead", payroll.kit.state("transfers", ANN));
-    }
-
-    @Test
-    void aNoticeWithAnotherIdDisputesThePaymentThatItsReferenceNames() {
-        release("ann 70");
-        attempt(paying("r-1"));
-        payroll.notice(ANN, "r-1", null);
-        payroll.send();
-        payroll.kit.retry("transfers", ANN);
-        attempt(paying("r-2"));
-        payroll.notice(ANN + "/payment-2", "other", null);
-        payroll.send();
-        assertEquals("disputed 3 r-2", recorded("state, payment, receipt"));
-    }
-
-    @Test
-    void aNoticeAboutAnUpheldPaymentTakesItsNewNumber() {
-        release("ann 70");
-        attempt(paying("r-1"));
-        payroll.query("INSERT INTO leasehold_return VALUES (?, 'ann', 1, 'wrong', '', 'operator', 'sent')", RUN);
-        payroll.notice(ANN, "wrong", null);
-        payroll.notice(ANN, "other", null);
-        assertEquals(List.of("1 wrong", "2 other"),
-                payroll.query("SELECT payment, receipt FROM leasehold_return ORDER BY 1"));
-    }
-
-    @ParameterizedTest
-    @CsvSource({"begun, 60, undecided 60 3 null", "begun, , undecided 0 3 null",
-        "confirmed, , sent 70.00 3 paid_elsewhere"})
-    void aRestoredRecordCatchesUpWithTheCoordinatorsPayment(String nextState, String amount, String expected) {
-        release("ann 70");
-        attempt(paying("r-1"));
-        payroll.notice(ANN, "r-1", null);
-        payroll.query("UPDATE leasehold_return SET sequel = ?", nextState);
-        remember(Wire.object().put("payment", 2).put("key_number", 3).put("amount", amount));
-        assertEquals("", payroll.send());
-        assertEquals(expected, recorded("state, amount, key_number, verdict"));
     }
 }
