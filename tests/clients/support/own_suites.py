@@ -6,6 +6,8 @@ from processes import run
 from spring_builds import MODULES, kit, libraries, run_junit, starter
 
 JAVA_TESTS = MODULES / "tests/src/test/java/leasehold"
+# Each report on files makes filters of 48 MB. In a smaller young generation, they would cause full collections.
+JAVA_OPTIONS = [f"-Dleasehold.root={ROOT}", "-Xms256m", "-Xmn160m"]
 
 
 def python_command():
@@ -18,8 +20,16 @@ def run_python():
     return run(python_command(), cwd=ROOT / "clients/python")
 
 
+def java_classpath():
+    return starter() + kit() + libraries(3)
+
+
+def java_test_classes():
+    return [f"leasehold.{source.stem}" for source in sorted(JAVA_TESTS.glob("*Test.java"))]
+
+
 def run_java(*selection, environment=None):
     """Without Maven, whose start takes longer than the tests. Each name is a class, or CLASS#METHOD."""
-    classes = [f"leasehold.{name}" for name in selection or sorted(one.stem for one in JAVA_TESTS.glob("*Test.java"))]
-    environment = {"JAVA_TOOL_OPTIONS": f"-Dleasehold.root={ROOT}", "LC_ALL": "C.UTF-8"} | (environment or {})
-    return run_junit(sorted(JAVA_TESTS.rglob("*.java")), starter() + kit() + libraries(3), classes, environment)
+    classes = [f"leasehold.{name}" for name in selection] or java_test_classes()
+    environment = {"JAVA_TOOL_OPTIONS": " ".join(JAVA_OPTIONS), "LC_ALL": "C.UTF-8"} | (environment or {})
+    return run_junit(sorted(JAVA_TESTS.rglob("*.java")), java_classpath(), classes, environment)

@@ -1,75 +1,136 @@
-# ctest: LABEL mutation,long TIMEOUT 14400 TAKES 7200
-"""PIT disables each condition of the Java client's engines in turn, and the tests that need no server must notice.
+# ctest: LABEL mutation,long TIMEOUT 7200 TAKES 1200 BUSY
+"""The Java client's tests without a server notice a changed decision. See tests/README.md.
 
-A whole run takes hours. LEASE_TEST_CLASSES chooses a part, such as `job.period.*` or `money.TransferDecision`.
-With -s, the score is printed, and each mutant that was not caught. A mutant that no test reaches counts as not caught,
-also if only a real database server could reach it.
+PIT lists the mutants, and MutantRunner.java tries them.
 """
 
-import collections
 import os
+import re
+from collections import Counter
+from fnmatch import fnmatch
 from pathlib import Path
+from typing import NamedTuple
 from xml.etree import ElementTree
-
-import pytest
 
 from java_client import JAVA, ROOT, SOURCES
 from kafka import JVM_QUICK, jars
-from own_suites import JAVA_TESTS
+from own_suites import JAVA_OPTIONS, JAVA_TESTS, java_classpath, java_test_classes
 from processes import run
-from spring_builds import compile_java, join, kit, libraries, starter
+from spring_builds import compile_java, join, starter
 
+HERE = Path(__file__).resolve().parent
 # The first makes a comparison or a boolean take its else branch, and the second does that for <, <=, > and >=.
-MUTATORS = "REMOVE_CONDITIONALS_EQUAL_ELSE,REMOVE_CONDITIONALS_ORDER_ELSE"
-# The aim is 90. This floor only notices a run in which many tests have stopped checking anything.
-LEAST_PERCENT = 50
-# A mutant that survives runs every test that reaches it, so an engine gets only the tests that are about it.
-ENGINES = {
-    "job": ["Job*Test", "RulesTest", "SealsTest", "ReleasesTest", "TransferRecordsTest"],
-    "money": ["Transfer*Test", "ReleasesTest", "RedosTest", "SealsTest", "ConnectErrorsTest"],
-    "files": ["File*Test"],
-}
+MUTATORS = ["REMOVE_CONDITIONALS_EQUAL_ELSE", "REMOVE_CONDITIONALS_ORDER_ELSE"]
+NOTICED = ("killed", "hung")
+# These count all mutants, including those in code that runs only with a server.
+LEAST_SHARES = {"money": 0.85, "job": 0.74, "files": 0.8}
+# A mutant may delete or move any file. So in the runner's own view of the mounts, only one new folder is writable.
+CONFINE = """
+findmnt --options rw --list --noheadings --output TARGET | while read -r target; do
+    mount -o remount,bind,ro "$target"
+done
+mount -t tmpfs tmpfs "$0"
+exec "$@"
+"""
 
 
-def run_pit(classes, tests, folder):
-    """Returns the mutants of PIT's report."""
-    pit = sorted(Path(jars(name="pitest")).glob("*.jar"))
-    product = starter() + kit() + libraries(3)
-    classpath = [compile_java("own-tests", sorted(JAVA_TESTS.rglob("*.java")), product), *product]
+class Mutant(NamedTuple):
+    class_name: str
+    line: int
+    method: str
+    positions: list[int]
+
+    @property
+    def engine(self):
+        return self.class_name.split(".")[2]
+
+    def describe(self):
+        source = ROOT / SOURCES / (self.class_name.split("$")[0].replace(".", "/") + ".java")
+        text = source.read_text(encoding="utf-8").splitlines()[self.line - 1]
+        return f"{source.name}:{self.line}  {text.strip()}"
+
+
+def pit_jars(pattern):
+    return sorted(Path(jars(name="pitest")).glob(f"{pattern}.jar"))
+
+
+def compiled_tests():
+    classpath = java_classpath()
+    return [compile_java("own-tests", sorted(JAVA_TESTS.rglob("*.java")), classpath), *classpath]
+
+
+def confined(folder):
+    return ["unshare", "--mount", "sh", "-ec", CONFINE, folder]
+
+
+def read_mutant(element):
+    return Mutant(
+        class_name=element.findtext("mutatedClass"),
+        line=int(element.findtext("lineNumber")),
+        method=element.findtext("mutatedMethod") + element.findtext("methodDescription"),
+        positions=[int(index.text) for index in element.iter("index")],
+    )
+
+
+def list_mutants(folder):
+    """Returns them in the order of the source."""
     options = {
-        "classPath": classpath,
-        "targetClasses": [f"leasehold.internal.{classes}"],
-        "targetTests": [f"leasehold.{name}" for name in tests],
-        "mutators": [MUTATORS],
-        "jvmArgs": [*JVM_QUICK, "-XX:+UseSerialGC", "-Xmx512m", f"-Dleasehold.root={ROOT}"],
-        "timeoutConst": [10_000],  # A JVM's first test takes seconds, and a timeout would count as caught.
+        "dryRun": ["true"],
+        "classPath": compiled_tests(),
+        "mutableCodePaths": starter()[:1],
+        "targetClasses": [f"leasehold.internal.{engine}.*" for engine in LEAST_SHARES],
+        "targetTests": ["leasehold.ConnectErrorsTest"],  # Even a dry run needs a test.
+        "mutators": MUTATORS,
+        "jvmArgs": JVM_QUICK,
         "sourceDirs": [ROOT / SOURCES],
         "reportDir": [folder],
         "outputFormats": ["XML"],
     }
     arguments = [f"--{name}={','.join(map(str, values))}" for name, values in options.items()]
     main = "org.pitest.mutationtest.commandline.MutationCoverageReport"
-    run([*JAVA, *JVM_QUICK, "-cp", join(pit), main, *arguments], limit=10_000)
-    return list(ElementTree.parse(folder / "mutations.xml").getroot())
+    run([*JAVA, *JVM_QUICK, "-cp", join(pit_jars("*")), main, *arguments])
+    return sorted(map(read_mutant, ElementTree.parse(folder / "mutations.xml").getroot()))
 
 
-def describe(mutant):
-    package = mutant.findtext("mutatedClass").split(".")[:-1]
-    source = ROOT.joinpath(SOURCES, *package, mutant.findtext("sourceFile"))
-    number = int(mutant.findtext("lineNumber"))
-    line = source.read_text(encoding="utf-8").splitlines()[number - 1]
-    return f"{mutant.get('status'):<12}{source.name}:{number}: {line.strip()}"
+def try_mutants(mutants, folder):
+    """Returns the verdict on each."""
+    listing, scratch = folder / "mutants.txt", folder / "scratch"
+    lines = [" ".join([mutant.class_name, mutant.method, *map(str, mutant.positions)]) for mutant in mutants]
+    listing.write_text("\n".join(lines), encoding="utf-8")
+    scratch.mkdir()
+    libraries = pit_jars("asm*") + java_classpath()
+    runner = compile_java("mutant-runner", sorted(HERE.glob("*.java")), libraries)
+    classpath = [scratch, runner, *pit_jars("asm*"), *compiled_tests()]
+    java = [*JAVA, *JVM_QUICK, *JAVA_OPTIONS, "-Xmx1g", f"-Djava.io.tmpdir={scratch}"]
+    main = ["-cp", join(classpath), "mutation.MutantRunner", listing, scratch, *java_test_classes()]
+    return re.findall(r"(?m)^mutant \d+ (\w+)", run([*confined(scratch), *java, *main], limit=6000))
 
 
-@pytest.mark.parametrize("engine", ENGINES)
-def test_mutants__are_caught(engine, tmp_path):
-    classes = os.environ.get("LEASE_TEST_CLASSES", f"{engine}.*")
-    if classes.split(".")[0] != engine:
-        pytest.skip(f"only {classes} was asked for")
-    mutants = run_pit(classes, ENGINES[engine], tmp_path)
-    missed = [mutant for mutant in mutants if mutant.get("status") not in ("KILLED", "TIMED_OUT")]
-    print(*map(describe, missed), sep="\n")
-    caught = len(mutants) - len(missed)
-    statuses = collections.Counter(mutant.get("status") for mutant in mutants)
-    print(f"{classes}: {caught} of {len(mutants)} mutants were caught; {dict(statuses)}")
-    assert 100 * caught / len(mutants) >= LEAST_PERCENT
+def share_noticed(counts):
+    return sum(counts[verdict] for verdict in NOTICED) / counts.total()
+
+
+def test_confinement__leaves_only_one_folder_writable(tmp_path):
+    inside, outside = tmp_path / "inside", tmp_path / "outside"
+    inside.mkdir()
+    outside.touch()
+    run([*confined(inside), "sh", "-c", "touch inside/file && ! rm outside"], cwd=tmp_path)
+    assert outside.exists()
+
+
+def test_mutants__are_noticed(tmp_path):
+    pattern = "leasehold.internal." + os.environ.get("LEASE_TEST_CLASSES", "*")
+    mutants = [mutant for mutant in list_mutants(tmp_path) if fnmatch(mutant.class_name, pattern)]
+    assert mutants, f"no class matches {pattern}"
+    lines, engines = [], {}
+    for mutant, verdict in zip(mutants, try_mutants(mutants, tmp_path), strict=True):
+        engines.setdefault(mutant.engine, Counter())[verdict] += 1
+        if verdict != "killed":
+            lines.append(f"{verdict:<10}{mutant.describe()}")
+    for engine, counts in engines.items():
+        details = ", ".join(f"{count} {verdict}" for verdict, count in counts.most_common())
+        lines.append(f"{engine}: {share_noticed(counts):.0%} of {counts.total()} mutants were noticed ({details})")
+    report = "\n".join([*lines, ""])
+    print(report)
+    (ROOT / "build/java-mutants.txt").write_text(report, encoding="utf-8")
+    assert [engine for engine, counts in engines.items() if share_noticed(counts) < LEAST_SHARES[engine]] == []
