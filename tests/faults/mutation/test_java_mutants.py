@@ -1,4 +1,4 @@
-# ctest: LABEL mutation,long TIMEOUT 7200 TAKES 1200 BUSY
+# ctest: LABEL mutation,long TIMEOUT 7200 TAKES 900 BUSY
 """The Java client's tests without a server notice a changed decision. See tests/README.md.
 
 PIT lists the mutants, and MutantRunner.java tries them.
@@ -23,7 +23,7 @@ HERE = Path(__file__).resolve().parent
 MUTATORS = ["REMOVE_CONDITIONALS_EQUAL_ELSE", "REMOVE_CONDITIONALS_ORDER_ELSE"]
 NOTICED = ("killed", "hung")
 # These count all mutants, including those in code that runs only with a server.
-LEAST_SHARES = {"money": 0.85, "job": 0.74, "files": 0.8}
+LEAST_SHARES = {"money": 0.9, "job": 0.74, "files": 0.8}
 # A mutant may delete or move any file. So in the runner's own view of the mounts, only one new folder is writable.
 CONFINE = """
 findmnt --options rw --list --noheadings --output TARGET | while read -r target; do
