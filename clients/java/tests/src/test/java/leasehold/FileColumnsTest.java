@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.nio.file.Path;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
@@ -16,30 +15,15 @@ import leasehold.internal.files.Catalog.TableColumn;
 import leasehold.internal.files.DeleterContext;
 import leasehold.internal.files.Scope;
 import leasehold.internal.files.UndeclaredColumns;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Which values of a column keep a file, and what the search of undeclared columns finds. */
-class FileColumnsTest {
+class FileColumnsTest extends FileFixture {
     private static final FileColumns URLS =
             new FileColumns().holding("document.file", FileColumns.urlKey("https://cdn.example/"));
     private static final TableColumn NOTES = new TableColumn("note.text", "note", "text", null, true);
-
-    private FileSite site;
-
-    @BeforeEach
-    void open(@TempDir Path folders) throws Exception {
-        site = new FileSite(folders);
-    }
-
-    @AfterEach
-    void close() throws SQLException {
-        site.close();
-    }
 
     @ParameterizedTest
     @CsvSource({"https://cdn.example/docs/a, true", "https://old.example/docs/a, true", "docs%2Fa, true",

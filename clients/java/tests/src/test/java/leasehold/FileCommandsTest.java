@@ -16,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
-import java.util.function.Consumer;
 import java.util.stream.Stream;
 import leasehold.internal.files.ShortReport;
 import leasehold.internal.files.Usage;
@@ -94,27 +93,19 @@ class FileCommandsTest {
     }
 
     /** It cannot delete the file "stuck", or the version "locked". Each key has at most one version. */
-    private record VersionedStore(Store real, Map<String, String> versions) implements Store {
+    private static final class VersionedStore extends OwnStore {
+        private final Map<String, String> versions;
+
+        VersionedStore(Store folder, Map<String, String> versions) {
+            super(folder);
+            this.versions = versions;
+        }
+
         @Override
         public void delete(String key) throws Exception {
             if (!key.equals("stuck")) {
-                real.delete(key);
+                super.delete(key);
             }
-        }
-
-        @Override
-        public boolean exists(String key) throws Exception {
-            return real.exists(key);
-        }
-
-        @Override
-        public void move(String source, String target) throws Exception {
-            real.move(source, target);
-        }
-
-        @Override
-        public void list(String folder, Consumer<Listed> each) throws Exception {
-            real.list(folder, each);
         }
 
         @Override

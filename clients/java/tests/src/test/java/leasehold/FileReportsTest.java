@@ -9,31 +9,15 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
-import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What the lines of a report tell an operator. reports.txt has which lines there are. */
-class FileReportsTest {
-    private FileSite site;
-
-    @BeforeEach
-    void open(@TempDir Path folders) throws Exception {
-        site = new FileSite(folders);
-    }
-
-    @AfterEach
-    void close() throws SQLException {
-        site.close();
-    }
-
+class FileReportsTest extends FileFixture {
     private void assertLines(String... subjectsAndWords) throws Exception {
         Map<String, String> report = site.report();
         for (String expected : subjectsAndWords) {

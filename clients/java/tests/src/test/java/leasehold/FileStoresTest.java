@@ -15,9 +15,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -29,28 +27,13 @@ import leasehold.internal.files.EarlyRestore;
 import leasehold.internal.files.Quarantine;
 import leasehold.internal.files.StoreCheck;
 import leasehold.internal.files.Successors;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a worker does with the store: its quarantine, its tests of the store, and stores that cannot do everything. */
-class FileStoresTest {
-    private FileSite site;
-
-    @BeforeEach
-    void open(@TempDir Path folders) throws Exception {
-        site = new FileSite(folders);
-    }
-
-    @AfterEach
-    void close() throws SQLException {
-        site.close();
-    }
-
+class FileStoresTest extends FileFixture {
     @Test
     void onlyItsOwnerCanEnterTheQuarantine() throws Exception {
         site.put("a");

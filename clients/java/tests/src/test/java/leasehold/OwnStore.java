@@ -1,7 +1,5 @@
 package leasehold;
 
-import static leasehold.RuleTables.each;
-
 import java.util.function.Consumer;
 
 /** An application's own store, with only the methods that it must have. Its files are in a real folder. */
