@@ -246,6 +246,30 @@ static bool apply_file(struct db *db, const struct migration *file, int64_t *ret
     return note_file(db, file, *ret_ms, error);
 }
 
+/* A reader locks a view before its tables, whereas the files alter a table before its views. So the views that the
+ * files replace are locked first. Otherwise every reader that arrives in between would cost the migration a try. */
+static bool pause_coordinators_and_readers(struct migrate *migrate, struct error *error) {
+    struct buf scripts = {0};
+    for (size_t i = 0; i < migrate->plan.count; i++)
+        if (is_due(&migrate->plan.steps[i]))
+            buf_append_text(&scripts, migrate->plan.steps[i].file->text);
+
+    struct db *db = migrate->db;
+    struct db_result *locks = NULL;
+    struct db_params params;
+    db_params_init(&params);
+    db_param_text(&params, buf_text(&scripts));
+    bool is_ok = db_query(db, NULL, cli_query("setup/view_locks"), &params, &locks, error) &&
+                 db_execute(db, cli_query("setup/join_roles"), error) &&
+                 db_execute(db, cli_query("setup/pause_coordinators"), error);
+    if (is_ok && !db_is_null(locks, 0, 0))
+        is_ok = db_execute(db, db_text(locks, 0, 0, NULL), error);
+    db_result_free(locks);
+    db_params_release(&params);
+    buf_release(&scripts);
+    return is_ok;
+}
+
 /* Applies those of `count` steps that are due, in one transaction. */
 static bool apply_steps(struct migrate *migrate, const struct migration_step *steps, size_t count, struct error *error) {
     struct db *db = migrate->db;
@@ -253,7 +277,7 @@ static bool apply_steps(struct migrate *migrate, const struct migration_step *st
     if (!db_begin(db, error))
         return false;
     int64_t *took_ms = memory_alloc_array(count, sizeof *took_ms);
-    bool is_ok = !migrate->is_rolling || db_execute(db, cli_query("setup/pause_coordinators"), error);
+    bool is_ok = !migrate->is_rolling || pause_coordinators_and_readers(migrate, error);
     for (size_t i = 0; is_ok && i < count; i++)
         is_ok = !is_due(&steps[i]) || apply_file(db, steps[i].file, &took_ms[i], error);
     if (!is_ok && !db_rollback(db, &ignored))

@@ -1,0 +1,55 @@
+# ctest: LABEL lifecycle,slow TIMEOUT 300 TAKES 10
+"""Those who read the views do not keep a rolling migration from its end."""
+
+import shutil
+
+import pytest
+
+from leasectl import YES, Leasectl
+from release import ROOT
+from waiting import eventually
+
+WAIT_FOR_A_READER = """
+DO $$ BEGIN
+  FOR tries IN 1..3000 LOOP
+    EXIT WHEN EXISTS (SELECT FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid)));
+    PERFORM pg_sleep(0.01);
+  END LOOP;
+END $$;
+"""
+IS_TABLE_LOCKED = """SELECT count(*) FROM pg_locks l JOIN pg_database d ON d.oid = l.database
+                      WHERE d.datname = current_database() AND l.relation = 'lease.step'::regclass
+                        AND l.mode = 'AccessExclusiveLock' AND l.granted"""
+
+
+@pytest.fixture
+def next_version(small_place, folder):
+    """The files of a version that changes the view lease.steps, for a database on which coordinators have worked."""
+    files = shutil.copytree(ROOT / "sql", folder / "sql")
+    view = "CREATE OR REPLACE VIEW lease.steps AS SELECT kind, step, after, 1 AS added FROM lease.step;\n"
+    (files / "views/R__views_next.sql").write_text(view, encoding="utf-8")
+    coordinator = small_place.coordinator().start()
+    eventually(lambda: small_place.database.value("SELECT count(*) FROM lease.relay"), 60, "the relay has begun")
+    assert coordinator.stop()
+    return files
+
+
+def test_reader_between_a_table_and_its_view__waits_for_the_migration(small_place, next_version):
+    change = "ALTER TABLE lease.step ADD COLUMN added int;" + WAIT_FOR_A_READER
+    (next_version / "migrations/V901__next.sql").write_text(change, encoding="utf-8")
+    with Leasectl.of(small_place).start("migrate", "--sql-dir", next_version) as migration:
+        eventually(lambda: small_place.database.value(IS_TABLE_LOCKED), 60, "the table is altered")
+        small_place.database.query("SELECT * FROM lease.steps")
+        _, notes = migration.communicate(timeout=120)
+    assert migration.returncode == YES
+    assert b"retrying" not in notes
+
+
+def test_reader_of_an_unchanged_view__is_not_waited_for(small_place, next_version):
+    reader = small_place.database.connect()
+    try:
+        reader.cursor().execute("BEGIN; SELECT FROM lease.kinds, lease.guard_run, lease.step")
+        done = Leasectl.of(small_place)("migrate", "--sql-dir", next_version).check(YES)
+    finally:
+        reader.close()
+    assert "retrying" not in done.err
