@@ -4,7 +4,7 @@
 import re
 
 from maven import copy, mvn
-from own_suites import JAVA_TESTS
+from own_suites import java_test_classes
 
 SPRING = ["shop.BatchShapesTest", "shop.EditsTest", "shop.JobKitTest", "shop.LoopShapesTest"]
 
@@ -17,5 +17,5 @@ def test_mvn_test__runs_every_class(tmp_path):
     passed = [
         re.search(r"Tests run: [1-9]\d*, Failures: 0, Errors: 0, Skipped: 0, .* in (\S+)", one) for one in reports
     ]
-    expected = [f"leasehold.{one.stem}" for one in JAVA_TESTS.glob("*Test.java")] + SPRING
+    expected = java_test_classes() + SPRING
     assert sorted(one[1] for one in passed) == sorted(expected)

@@ -25,7 +25,8 @@ def java_classpath():
 
 
 def java_test_classes():
-    return [f"leasehold.{source.stem}" for source in sorted(JAVA_TESTS.glob("*Test.java"))]
+    paths = [source.relative_to(JAVA_TESTS.parent) for source in sorted(JAVA_TESTS.rglob("*Test.java"))]
+    return [".".join(path.with_suffix("").parts) for path in paths]
 
 
 def run_java(*selection, environment=None):

@@ -48,6 +48,15 @@ class JobComparisonsTest {
         assertEquals("1", payroll.paid(JUNE));
     }
 
+    @Test
+    void aLoopWhoseLastChunkWasNotComparedIsNotRecordedAsDone() {
+        watching().execute(job -> {
+            payAfterSlowQuery(job);
+            assertEquals(List.of("ended"), payroll.query("SELECT state FROM leasehold_job WHERE part = 'main'"));
+        });
+        assertEquals("finished finished", payroll.ending());
+    }
+
     @ParameterizedTest
     @CsvSource({"true, 1", "false, 0"})
     void theApproverIsWarnedOfUncomparedChunks(boolean isSlow, int warnings) {

@@ -161,6 +161,20 @@ class JobLoopsTest {
         assertEquals(state + " free basis_changed", payroll.ending());
     }
 
+    @ParameterizedTest
+    @CsvSource({"a, true, b a", "pay-1, false, pay-1 pay-2"})
+    void aNewStepThatMayBeHarmlessDoesNotBlockAJobThatCannotDiscard(String before, boolean onThread, String after) {
+        assertThrows(Payroll.Crash.class, () -> bare().execute(job -> runSteps(job, before + " crash")));
+        bare().execute(job -> {
+            if (onThread) { // Other threads name their steps in any order.
+                CompletableFuture.runAsync(() -> runSteps(job, after)).join();
+            } else {
+                runSteps(job, after);
+            }
+        });
+        assertEquals("1 2", payroll.paid(JUNE));
+    }
+
     @Test
     void aStepThatIsAddedAfterAFailedCheckStartsOver() {
         assertThrows(CheckFailedException.class, () -> payroll.job().execute(job -> {

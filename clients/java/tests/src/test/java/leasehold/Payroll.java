@@ -17,12 +17,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.backend.Backend;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.job.store.ChunkEnd;
 import leasehold.internal.job.store.JobTable;
 import leasehold.internal.link.Link;
 import leasehold.internal.money.RedoDoubts;
@@ -65,6 +68,9 @@ final class Payroll implements AutoCloseable {
     /** The item that a Sender has. */
     Item item;
     Runnable afterChunk = () -> { };
+    /** These two note what the job shows to a rehearsal: the chunks that are about to commit, and its queries. */
+    final List<ChunkEnd> chunkEnds = new CopyOnWriteArrayList<>();
+    final Map<String, Boolean> isReadInChunk = new ConcurrentHashMap<>();
     /** H2 can tell neither its identity nor the ages of its tables, so a test may set these two. */
     String databaseIdentity;
     Set<String> leftOverPeriods = Set.of();
@@ -263,8 +269,11 @@ final class Payroll implements AutoCloseable {
                 "releasedTables", new ReleasedTables(), "redoCheck", new RedoDoubts(new ReleasedTables()));
         return (Backend) Proxy.newProxyInstance(Backend.class.getClassLoader(), new Class<?>[] {Backend.class},
                 (self, method, arguments) -> {
-                    if (method.getName().equals("afterChunk")) {
-                        afterChunk.run();
+                    switch (method.getName()) {
+                        case "afterChunk" -> afterChunk.run();
+                        case "beforeCommit" -> chunkEnds.add((ChunkEnd) arguments[0]);
+                        case "beforeRead" -> isReadInChunk.put((String) arguments[0], (Boolean) arguments[1]);
+                        default -> { }
                     }
                     if (method.getName().equals("connect")) {
                         return traffic.observe(backend.connect((String) arguments[0]));

@@ -44,6 +44,14 @@ class TransferRecordsTest extends TransferFixture {
     }
 
     @Test
+    void aPaidTransferIsNotCountedAsOneWithNothingDue() {
+        release("ann 70");
+        JsonNode ending = attempt(paying("r-1"));
+        assertEquals("finished", payroll.kit.state("transfers", ANN));
+        assertFalse(String.valueOf(ending).contains("nothing_due"));
+    }
+
+    @Test
     void aRedoEnqueuesOnlyThePayeesThatDifferAndTheLast() {
         release("ann 1; bo 2; cy 3");
         payroll.send();
@@ -184,6 +192,7 @@ class TransferRecordsTest extends TransferFixture {
         payroll.kit.retry("transfers", ANN);
         assertEquals("", payroll.send());
         assertEquals("ready", payroll.kit.state("transfers", ANN));
+        assertEquals("waiting", payroll.item.verdict.data().path("code").asText());
         assertEquals(amount, payroll.kit.payload("transfers", ANN).path("amount").asText());
     }
 
