@@ -58,6 +58,17 @@ def test_dismissed_doubt__still_rules_out_a_redo_that_would_repeat_a_write(lane,
     assert listed(lane) == {"late_rows": ("late_change", remedy)}
 
 
+@pytest.mark.parametrize(("doubt", "is_offered"), [("undiscarded_write", False), ("items_skipped", True)])
+def test_doubt_of_the_earlier_job__rules_out_the_redo_that_a_release_offers(lane, doubt, is_offered):
+    earlier = start(OLD.replace("pay", "compute"), job="compute", afresh=True)
+    lane.decide(lane.grant_of(earlier).says("finish", payload=json.dumps({"doubts": [f"a cause [{doubt}]"]})))
+    lane.decide(report(calendar={"after": "compute"}))
+    lane.decide(lane.grant_of(period()).says("fail", why="it has no seal", code="unsendable"))
+    _, remedy = listed(lane)["unsendable"]
+    assert "rows_back" in remedy
+    assert ("redo_earlier" in remedy) == is_offered
+
+
 def advised_dismissal(lane, code):
     choices = lane.value("SELECT choices FROM lease.run_problems WHERE lease = %s AND code = %s", (OLD, code))
     (words,) = [choice["command"].split() for choice in choices if " dismiss " in choice["command"]]
