@@ -126,6 +126,27 @@ static void keep_prefix(void *prefix, const struct app_row *row) {
     json_decref(plan);
 }
 
+/* Lists nothing if `reference` is not the name of a transfer that the database knows. */
+static bool list_one(struct app_db *db, const char *kind, const char *reference, const char *state,
+                     struct buf *ret_prefix, const struct app_reader *reader, struct error *error) {
+    struct transfer_record record = {0};
+    if (!transfer_record_read(db, reference, &record, error))
+        return strcmp(error->code, "usage") == 0 || strcmp(error->code, "42P01") == 0;
+    bool is_known = record.due.size > 0;
+    transfer_record_release(&record);
+    if (!is_known)
+        return true;
+
+    struct buf run = BUF_INIT;
+    const char *payee = NULL;
+    bool is_ok = split(reference, &run, &payee, error);
+    buf_appendf(ret_prefix, "%s/%s/", kind, buf_text(&run));
+    const char *const parameters[] = {buf_text(&run), state != NULL ? state : "", payee};
+    is_ok = is_ok && app_job_query(db, cli_query("appdb/transfer_list"), parameters, 3, reader, error);
+    buf_release(&run);
+    return is_ok;
+}
+
 bool transfer_record_list(struct app_db *db, const char *kind, const char *lease, const char *state,
                           struct buf *ret_prefix, const struct app_reader *reader, struct error *error) {
     struct buf run = BUF_INIT;
@@ -139,7 +160,9 @@ bool transfer_record_list(struct app_db *db, const char *kind, const char *lease
         buf_reset(&run);
         buf_append(&run, sealed, strlen(sealed) - 1);
         is_ok = app_job_query(db, cli_query("appdb/transfer_list"),
-                              (const char *const[]){buf_text(&run), state != NULL ? state : ""}, 2, reader, error);
+                              (const char *const[]){buf_text(&run), state != NULL ? state : "", ""}, 3, reader, error);
+    } else if (is_ok) {
+        is_ok = list_one(db, kind, lease, state, ret_prefix, reader, error);
     }
     buf_release(&run);
     return is_ok;

@@ -24,8 +24,9 @@ long transfer_record_get_payment(const struct transfer_record *record);
 /* Appends the `transfer` of a message to the coordinator. */
 void transfer_record_append_report(const struct transfer_record *record, struct buf *json);
 
-/* Gives the rows of transfer_list.sql for a release's period, whose `kind` may be empty. Before the first, `ret_prefix`
- * gets what precedes the payee in a transfer's id. There are none if the job's record has no such release. */
+/* Gives the rows of transfer_list.sql for one transfer, or for a release's period, whose `kind` may be empty. Before
+ * the first, `ret_prefix` gets what precedes the payee in a transfer's id. It stays empty if the database knows
+ * neither. */
 bool transfer_record_list(struct app_db *db, const char *kind, const char *lease, const char *state,
                           struct buf *ret_prefix, const struct app_reader *reader, struct error *error) MUST_USE;
 

@@ -78,7 +78,7 @@ static enum cli_exit list_recorded(struct cli *cli, struct app_db *db, const cha
     if (is_ok && list.prefix.size == 0)
         cli_note(cli, NOTHING);
     else if (is_ok)
-        cli_note(cli, "the coordinator does not know this period, so these are from the application's record%s",
+        cli_note(cli, "the coordinator does not know it, so this list is from the application's record%s",
                  list.left < 0 ? "; raise --limit for the rest" : "");
     buf_release(&list.prefix);
     return is_ok ? CLI_YES : app_db_fail(cli, &error);

@@ -168,6 +168,9 @@ def test_transfers__are_held_until_adopted_and_nobody_is_paid_again(old, install
         "refused",
         "30",
     )
+    paid, _ = new.ctl("transfer", "ls", "settlement/send/2026-06", "--state", "sent", "-o", "json").check(YES).json
+    assert new.ctl("transfer", "ls", paid["id"], "-o", "json").check(YES).json == [paid]
+    assert "no such transfer" in new.ctl("transfer", "ls", paid["id"] + "-other").check(YES).err
 
     bank.fate = lambda _: "ok"
     new.ctl("retry", f"transfers/settlement/{job}/2026-06/closed", *WHO).check(YES)
