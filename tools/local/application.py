@@ -86,7 +86,7 @@ def set_up(place: Place, file: str, url: str) -> Child:
     if place.postgres.is_throwaway:
         leasectl(place, file, url, "adopt", "--actor", "dev", "--reason", "./dev up was started again")
     done = leasectl(place, file, url, "apply", "--plan")
-    print(done.stdout + done.stderr, flush=True)
+    print(f"after applying {file}:\n{done.stdout}{done.stderr}", flush=True)
     return forward(place, file, url)
 
 
