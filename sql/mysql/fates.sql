@@ -20,10 +20,12 @@ CREATE PROCEDURE leasehold_outbox_lock_keys(p_kind varchar(32) CHARSET ascii COL
 SQL SECURITY INVOKER
 BEGIN
   CALL leasehold_outbox_check_keys(p_kind, p_keys);
+  /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
   INSERT INTO leasehold_outbox (kind, name)
   SELECT p_kind, k.item
     FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) k
    /*!80000 WHERE IF(@@transaction_isolation = 'READ-COMMITTED', (SELECT COUNT(*) FROM leasehold_outbox v WHERE v.kind = ''), 0) >= 0 */
+   /*M! WHERE (SELECT COUNT(*) FROM leasehold_forwarder v WHERE v.kind = '') >= 0 */
    ORDER BY CAST(k.item AS BINARY)
   ON DUPLICATE KEY UPDATE payload = IF(serial <=> 0, NULL, payload), due_at = IF(serial <=> 0, UTC_TIMESTAMP(6), due_at);
 END //

@@ -62,10 +62,11 @@ BEGIN
   END IF;
 END //
 
--- Each insert of a key also reads the outbox, which opens a snapshot for as long as the insert waits. Otherwise MySQL purges
+-- Each insert of a key also reads a table, which opens a snapshot for as long as the insert waits. Otherwise the server purges
 -- the row that the lock's holder has deleted, gives each waiter a lock on the gap, and two of them deadlock. At REPEATABLE READ
--- that read would lock, and the transaction usually has a snapshot already. MariaDB purges later, and has no name for the
--- isolation level that all of its versions know.
+-- that read locks, and the transaction usually has a snapshot already, so MySQL skips it. MariaDB has no name for the isolation
+-- level that all of its versions know. It always reads, but a row that nobody changes, so the lock blocks nobody. With
+-- innodb_snapshot_isolation, it would then refuse a key that has changed during the wait.
 -- p_delay is in seconds.
 CREATE PROCEDURE leasehold_enqueue(
   p_kind longtext CHARSET utf8mb4, p_key longtext CHARSET utf8mb4, p_payload longtext CHARSET utf8mb4, p_delay double)
@@ -74,8 +75,10 @@ BEGIN
   DECLARE v_due datetime(6);
   CALL leasehold_outbox_check(p_kind, p_key, p_payload, p_delay);
   SET v_due = UTC_TIMESTAMP(6) + INTERVAL CAST(COALESCE(p_delay, 0) * 1000000 AS SIGNED) MICROSECOND;
+  /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
   INSERT INTO leasehold_outbox (kind, name, payload, due_at) SELECT p_kind, p_key, p_payload, v_due FROM DUAL
    /*!80000 WHERE IF(@@transaction_isolation = 'READ-COMMITTED', (SELECT COUNT(*) FROM leasehold_outbox v WHERE v.kind = ''), 0) >= 0 */
+   /*M! WHERE (SELECT COUNT(*) FROM leasehold_forwarder v WHERE v.kind = '') >= 0 */
   ON DUPLICATE KEY UPDATE payload = IF(is_sent, payload, p_payload), due_at = IF(is_sent, due_at, v_due),
                           next_payload = IF(is_sent, p_payload, NULL), next_due_at = IF(is_sent, v_due, NULL);
 END //
@@ -90,8 +93,10 @@ BEGIN
   DECLARE v_deleted int;
   CALL leasehold_outbox_check(p_kind, p_key, NULL, NULL);
   SET v_kind = p_kind, v_name = p_key;
+  /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
   INSERT INTO leasehold_outbox (kind, name) SELECT v_kind, v_name FROM DUAL
    /*!80000 WHERE IF(@@transaction_isolation = 'READ-COMMITTED', (SELECT COUNT(*) FROM leasehold_outbox v WHERE v.kind = ''), 0) >= 0 */
+   /*M! WHERE (SELECT COUNT(*) FROM leasehold_forwarder v WHERE v.kind = '') >= 0 */
   ON DUPLICATE KEY UPDATE is_sent = is_sent;
   SELECT due_at INTO v_due FROM leasehold_outbox WHERE kind = v_kind AND name = v_name FOR UPDATE;
   DELETE FROM leasehold_outbox WHERE kind = v_kind AND name = v_name AND serial IS NULL;
@@ -121,10 +126,12 @@ BEGIN
   CALL leasehold_outbox_check(p_kind, 'key', p_payload, p_delay);
   CALL leasehold_outbox_check_keys(p_kind, p_keys);
   SET v_due = UTC_TIMESTAMP(6) + INTERVAL CAST(COALESCE(p_delay, 0) * 1000000 AS SIGNED) MICROSECOND;
+  /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
   INSERT INTO leasehold_outbox (kind, name, payload, due_at)
   SELECT p_kind, k.item, p_payload, v_due
     FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) k
    /*!80000 WHERE IF(@@transaction_isolation = 'READ-COMMITTED', (SELECT COUNT(*) FROM leasehold_outbox v WHERE v.kind = ''), 0) >= 0 */
+   /*M! WHERE (SELECT COUNT(*) FROM leasehold_forwarder v WHERE v.kind = '') >= 0 */
    ORDER BY CAST(k.item AS BINARY)
   ON DUPLICATE KEY UPDATE payload = IF(is_sent, payload, p_payload), due_at = IF(is_sent, due_at, v_due),
                           next_payload = IF(is_sent, p_payload, NULL), next_due_at = IF(is_sent, v_due, NULL);
@@ -138,8 +145,10 @@ BEGIN
   DECLARE v_verdict varchar(9);
   CALL leasehold_outbox_check(p_kind, p_key, NULL, NULL);
   SET v_kind = p_kind, v_name = p_key;
+  /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
   INSERT INTO leasehold_outbox (kind, name) SELECT v_kind, v_name FROM DUAL
    /*!80000 WHERE IF(@@transaction_isolation = 'READ-COMMITTED', (SELECT COUNT(*) FROM leasehold_outbox v WHERE v.kind = ''), 0) >= 0 */
+   /*M! WHERE (SELECT COUNT(*) FROM leasehold_forwarder v WHERE v.kind = '') >= 0 */
   ON DUPLICATE KEY UPDATE is_sent = is_sent;
   SELECT CASE WHEN serial IS NOT NULL THEN IF(has_begun, 'too_late', 'sent') WHEN due_at IS NULL THEN 'none' ELSE 'withdrawn' END
     INTO v_verdict FROM leasehold_outbox WHERE kind = v_kind AND name = v_name FOR UPDATE;

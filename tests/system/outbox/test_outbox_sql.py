@@ -5,7 +5,7 @@ import contextlib
 import json
 import subprocess
 import unicodedata
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 
 import psycopg2
 import pymysql
@@ -126,20 +126,35 @@ def test_withdraw__of_missing_keys_blocks_no_neighbor(app):
     assert list(take(app)) == ["b"]
 
 
+def hasten_purge(session):
+    """Wakes MariaDB's purge of deleted rows, which seldom runs on an idle server. The wait for its end is cut short."""
+    try:
+        session.query("SET STATEMENT max_statement_time = 0.01 FOR SET GLOBAL innodb_max_purge_lag_wait = 0")
+    except pymysql.OperationalError as error:
+        assert "max_statement_time" in str(error)
+
+
 @pytest.mark.parametrize("routines", [["confirm"], ["reference", "withdraw", "enqueue", "enqueue_all"]])
 def test_transactions_that_share_a_key__do_not_deadlock(app, routines):
+    is_mariadb = app.is_mysql and app.database.server.is_mariadb
+
     def repeat(routine):
         arguments = {"confirm": (["a"], 1), "enqueue": ("a", None, None), "enqueue_all": (["a"], None, None)}
         one = app.session()
         if app.is_mysql:
             one.query("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
+        if is_mariadb:
+            one.query("SET innodb_snapshot_isolation = ON")  # This is the default from MariaDB 11.6 on.
         for _ in range(100):
             one.ask(routine, "files", *arguments.get(routine, ["a"]))
             one.commit()
 
-    count = 2 if app.is_mysql and app.database.server.is_mariadb else 8  # where two waiters can still deadlock
-    with ThreadPoolExecutor(count) as threads:
-        assert list(threads.map(repeat, (routines * 8)[:8])) == [None] * 8
+    with ThreadPoolExecutor(8) as threads:
+        callers = [threads.submit(repeat, routine) for routine in (routines * 8)[:8]]
+        administrator = app.session()
+        while is_mariadb and wait(callers, timeout=0.002).not_done:
+            hasten_purge(administrator)
+        assert [caller.exception() for caller in callers] == [None] * 8
 
 
 def test_a_key_enqueued_after_it_was_sent__is_new_work_when_the_first_has_ended(app):

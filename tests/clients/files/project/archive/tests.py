@@ -290,7 +290,7 @@ class WithCommits(Stage, TransactionTestCase):
 
     @on_a_server
     def test_rows_that_exchange_files_do_not_deadlock(self):
-        names = "ab" if getattr(connection, "mysql_is_mariadb", False) else "abcd"  # two waiters can deadlock there
+        names = "abcd"
         rows, start = [Document.objects.create(file=name) for name in names], threading.Barrier(len(names))
 
         def exchange(number):
