@@ -24,6 +24,7 @@ import leasehold.RefusedException;
 import leasehold.Tracing;
 import leasehold.UnansweredException;
 import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.errors.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -66,6 +67,7 @@ public final class Link {
     private long dropAt;
     private long unansweredSince = Command.NEVER;
     private volatile Exception kafkaError;
+    private volatile String lastWarning;
     private volatile boolean isClosed;
 
     public Link(Transport transport, String service, Duration timeout, Tracing tracing) {
@@ -246,7 +248,11 @@ public final class Link {
     }
 
     private void note(Exception error) {
-        if (!error.toString().equals(String.valueOf(kafkaError))) {
+        if (kafkaError == null && error instanceof TimeoutException) {
+            // The first lookup often times out while the application's start keeps the processors busy.
+            LOG.info("{} will retry: {}", holder, error.toString());
+        } else if (!error.toString().equals(lastWarning)) {
+            lastWarning = error.toString();
             LOG.warn("{} will retry: {}", holder, error.toString());
         }
         kafkaError = error;

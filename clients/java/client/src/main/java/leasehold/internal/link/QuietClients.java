@@ -11,6 +11,7 @@ import org.apache.kafka.clients.consumer.ConsumerConfig;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerConfig;
+import org.apache.kafka.common.config.AbstractConfig;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.serialization.Deserializer;
@@ -63,7 +64,8 @@ final class QuietClients {
         } catch (InvocationTargetException thrown) {
             return null; // if a setting is wrong, the public constructor throws the same
         } catch (ReflectiveOperationException | IllegalArgumentException | LinkageError unknown) {
-            Link.LOG.info("cannot keep Kafka's client from logging its settings: {}", unknown.toString());
+            Link.LOG.info("cannot keep Kafka's client from logging its settings in this version; "
+                    + "to hide them, set the logger {} to WARN", AbstractConfig.class.getName());
             return null;
         }
     }
