@@ -35,6 +35,8 @@ def up(build, tmp_path):
         try:
             if needs_script or (shop.is_mysql and not exported):
                 eventually(lambda: child.must_run() or "waiting until" in child.log_tail(), 300, every=0.2)
+                assert ("mysql DATABASE < FILE" if shop.is_mysql else "-f FILE DATABASE") in child.log_tail()
+                assert "command again" not in child.log_tail()
                 shop.run_as_administrator(shop.script.read_text())
             eventually(lambda: child.must_run() or file.exists(), 300, every=0.2)
             exported.update(word.split("=", 1) for word in shlex.split(file.read_text()))

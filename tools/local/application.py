@@ -62,7 +62,7 @@ def apply(
     if administrator:
         administrator(next(pathlib.Path(scripts).glob("*-database.sql")))
     else:
-        said = done.stdout + done.stderr
+        said = done.stdout + done.stderr.replace(" Then run this command again, to confirm it", "")
         if place.postgres.is_throwaway:  # set_up adopts the database afterwards, so the person need not
             said = re.sub(r"(?m)^(leasectl: )?fences .*\n", "", said)
         print(f"{said}waiting until that is done; Ctrl-C stops", flush=True)

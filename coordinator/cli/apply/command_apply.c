@@ -206,9 +206,11 @@ static void write_script(const struct plan *plan, const char *ending, const stru
 static enum cli_exit hand_over(struct plan *plan) {
     struct buf sql = BUF_INIT, acls = BUF_INIT;
     bool is_ok = !is_left_for(plan, PARTY_DATABASE) || script_append_sql(plan, &sql);
-    if (is_ok && sql.size > 0)
+    if (is_ok && sql.size > 0) {
         write_script(plan, "database.sql", &sql, "the database's administrator", "--print-sql",
                      "That completes the database. Then run this command again, to confirm it");
+        cli_note(plan->cli, "the script must be loaded into the application's database: %s", script_get_command(plan));
+    }
     if (is_left_for(plan, PARTY_KAFKA)) {
         script_append_acls(plan, &acls);
         write_script(plan, "kafka.sh", &acls, "Kafka's operator", "--print-acls", "Then run this command again");

@@ -27,7 +27,7 @@ static void append_lines(void *sql, const struct app_row *row) {
 static bool append_postgresql(struct plan *plan, struct step *first, struct buf *sql) {
     const struct setup_section *guard = setup_file_find(&plan->file, SETUP_GUARD);
     guard = guard != NULL ? guard : setup_file_find(&plan->file, SETUP_FENCED);
-    buf_append_text(sql, "--   psql -v ON_ERROR_STOP=1 -f FILE DATABASE\n\nBEGIN ISOLATION LEVEL READ COMMITTED;\n");
+    buf_append_text(sql, "\nBEGIN ISOLATION LEVEL READ COMMITTED;\n");
     bool is_ok = step_query(plan, first, cli_query("apply/owner"),
                             (const char *const[]){guard != NULL ? setup_section_table(guard) : "leasehold_job", NULL},
                             &(struct app_reader){append_lines, sql});
@@ -47,8 +47,7 @@ static bool append_mysql(struct plan *plan, struct step *first, struct buf *sql)
                     : setup_file_has_outbox(file) ? APP_USE_INSPECTION
                                                   : 0U;
     struct buf self = BUF_INIT, grants = BUF_INIT;
-    buf_append_text(sql, "--   mysql DATABASE < FILE\n"
-                         "-- Triggers and procedures will run as the account that loads this, so keep that account.\n\n"
+    buf_append_text(sql, "-- Triggers and procedures will run as the account that loads this, so keep that account.\n\n"
                          "DELIMITER //\nSET NAMES utf8mb4\n//\n");
     bool is_ok = step_query(plan, first, "SELECT CURRENT_USER()", NULL, &(struct app_reader){step_list_rows, &self}) &&
                  append_steps(plan, sql);
@@ -67,6 +66,10 @@ static bool append_mysql(struct plan *plan, struct step *first, struct buf *sql)
     return is_ok;
 }
 
+const char *script_get_command(const struct plan *plan) {
+    return plan->dialect == APP_MYSQL ? "mysql DATABASE < FILE" : "psql -v ON_ERROR_STOP=1 -f FILE DATABASE";
+}
+
 bool script_append_sql(struct plan *plan, struct buf *sql) {
     struct step *first = plan->steps;
     while (first < plan->steps + plan->count && !is_printed(first))
@@ -76,6 +79,7 @@ bool script_append_sql(struct plan *plan, struct buf *sql) {
     buf_appendf(
         sql, "-- What Leasehold still needs in the database of %s. Run it as an administrator; it can be repeated:\n",
         setup_file_get(&plan->file, "name"));
+    buf_appendf(sql, "--   %s\n", script_get_command(plan));
     return (plan->dialect == APP_MYSQL ? append_mysql : append_postgresql)(plan, first, sql);
 }
 

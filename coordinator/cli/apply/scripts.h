@@ -7,6 +7,8 @@
 
 /* Of the steps that are missing, outdated, left or unseen; empty if there are none. On failure, a step has failed. */
 bool script_append_sql(struct plan *plan, struct buf *sql) MUST_USE;
+/* Returns the command that loads that script, with placeholders for the database and the file. */
+const char *script_get_command(const struct plan *plan);
 /* Of all steps that the owner of a database can make in it. It needs no connection. */
 bool script_append_migration(struct plan *plan, struct buf *sql) MUST_USE;
 
