@@ -79,6 +79,7 @@ def test_page__lets_only_an_approver_approve_the_amounts_that_it_has_shown(own_p
         log_in(browser, shop, "ann")
         browser.wait_text("#doubts", "[unprotected_read]")
         assert re.search(r"pays 2800 \w+ to 2 sellers.*Largest.*2 2100\n1 700\nNegative.*3 -70", shown(browser), re.S)
+        assert "2 2,100" in browser.text()
         assert browser.run(POST, url, seal, False)[0] == 403
         browser.shoot("list")
 

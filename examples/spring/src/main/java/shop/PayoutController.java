@@ -1,6 +1,7 @@
 package shop;
 
 import java.security.Principal;
+import java.util.Currency;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -71,7 +72,8 @@ class PayoutController {
     }
 
     private ModelAndView page(HttpStatus status) {
-        return new ModelAndView("approval", Map.of("periods", payouts.latestPeriods(), "currency", CURRENCY), status);
+        return new ModelAndView("approval", Map.of("periods", payouts.latestPeriods(), "currency", CURRENCY), status)
+                .addObject("decimals", Currency.getInstance(CURRENCY).getDefaultFractionDigits());
     }
 
     /** The payments that an approver should look at, by heading. */
