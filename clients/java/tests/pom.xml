@@ -77,7 +77,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <includes>
-            <include>leasehold/*Test</include>
+            <include>leasehold/**/*Test</include>
             <include>shop/JobKitTest</include>
             <include>shop/*ShapesTest</include>
             <include>shop/EditsTest</include>
