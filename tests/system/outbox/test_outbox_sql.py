@@ -53,7 +53,8 @@ def settle(app, name, serial, **answer):
 
 def is_blocked(app):
     if app.is_mysql:
-        return app.query("SELECT 1 FROM information_schema.processlist WHERE info LIKE 'INSERT INTO leasehold_outbox%'")
+        others = "SELECT 1 FROM information_schema.processlist WHERE id <> CONNECTION_ID()"
+        return app.query(f"{others} AND info LIKE '%INSERT INTO leasehold_outbox%'")
     return app.query("SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()")
 
 
