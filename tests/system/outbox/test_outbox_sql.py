@@ -13,6 +13,7 @@ import pytest
 
 from leasectl import CONFIGURATION, DATA, Leasectl
 from outboxes import SERVERS, App, app_on
+from pages import snippet
 from postgres import Postgres
 from rules import Meanwhile
 from system import temporary_folder
@@ -156,6 +157,21 @@ def test_transactions_that_share_a_key__do_not_deadlock(app, routines):
         while is_mariadb and wait(callers, timeout=0.002).not_done:
             hasten_purge(administrator)
         assert [caller.exception() for caller in callers] == [None] * 8
+
+
+def test_upgrade_page__replaces_each_procedure_that_could_deadlock(app, leasectl):
+    if not app.is_mysql:
+        pytest.skip("an upgrade on PostgreSQL replaces the functions itself")
+    inserting = """SELECT routine_name FROM information_schema.routines WHERE routine_schema = DATABASE()
+                      AND INSTR(routine_definition, "v WHERE v.kind = '") ORDER BY 1"""
+    before = app.query(inserting)
+    app.session().enqueue("files", "a").commit()
+    for statement in snippet("upgrade.md", "procedures").splitlines():
+        app.query(statement)
+    assert before and app.query(inserting) == []
+    leasectl("outbox", "install", "--app-database", app.url).check(0)
+    assert app.query(inserting) == before
+    assert app.session().withdraw("files", "a") == "withdrawn"
 
 
 def test_a_key_enqueued_after_it_was_sent__is_new_work_when_the_first_has_ended(app):
