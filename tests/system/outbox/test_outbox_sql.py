@@ -137,17 +137,21 @@ def hasten_purge(session):
 
 
 @pytest.mark.parametrize("routines", [["confirm"], ["reference", "withdraw", "enqueue", "enqueue_all"]])
-def test_transactions_that_share_a_key__do_not_deadlock(app, routines):
+@pytest.mark.parametrize("mysql_level", ["READ COMMITTED", "REPEATABLE READ"])
+def test_transactions_that_share_a_key__do_not_deadlock(app, routines, mysql_level):
     is_mariadb = app.is_mysql and app.database.server.is_mariadb
 
     def repeat(routine):
         arguments = {"confirm": (["a"], 1), "enqueue": ("a", None, None), "enqueue_all": (["a"], None, None)}
         one = app.session()
         if app.is_mysql:
-            one.query("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
+            one.query(f"SET SESSION TRANSACTION ISOLATION LEVEL {mysql_level}")
         if is_mariadb:
-            one.query("SET innodb_snapshot_isolation = ON")  # This is the default from MariaDB 11.6 on.
+            # It is on by default from MariaDB 11.6. At REPEATABLE READ, it refuses any row that another has changed.
+            one.query(f"SET innodb_snapshot_isolation = {mysql_level == 'READ COMMITTED'}")
         for _ in range(100):
+            if app.is_mysql and mysql_level == "REPEATABLE READ":
+                one.ask("queued", "files", ["a"])  # Spring and Django begin with this read, which opens the snapshot.
             one.ask(routine, "files", *arguments.get(routine, ["a"]))
             one.commit()
 
