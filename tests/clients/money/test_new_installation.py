@@ -178,6 +178,36 @@ def test_transfers__are_held_until_adopted_and_nobody_is_paid_again(old, install
     new.audit()
 
 
+def test_transfer_ls__shows_what_was_paid_before_a_redo(old, install, bank):
+    def release():
+        assert payer.compute(job, "2026-06", {"seal": ["payee", "amount"]}) == "finished"
+        if old.problems("doubted"):  # By default, MariaDB does not say which tables a redo has written.
+            old.ctl("dismiss", f"settlement/{job}/2026-06", "--doubts", *WHO).check(YES)
+        assert payer.release("send", "2026-06", job, "transfers", "*") == "finished"
+
+    job = f"royalties-{secrets.token_hex(3)}"
+    bank.fate = lambda _: "ok"
+    old.app.query("UPDATE earning SET amount = '0' WHERE payee = 'closed'")
+    payer = old.payer("driver", bank)
+    payer.work("transfers", "no")
+    old.forward()
+    release()
+    eventually(lambda: old.app.keys() == [], 60, "the month is paid")
+    old.ctl("start-over", f"settlement/{job}/2026-06", "--discard", "--despite", "send", *WHO).check(YES)
+    old.app.query("UPDATE earning SET amount = '15' WHERE payee = 'ann'")
+    old.app.query("DELETE FROM earning WHERE payee = 'bo'")
+    release()
+    eventually(lambda: len(old.problems("transfer_differs")) == 2, 60, "both differences are listed")
+    old.ending.close()
+
+    new = install().serve(old.app, NO)
+    listed = new.ctl("transfer", "ls", "settlement/send/2026-06", "-o", "json").check(YES).json
+    assert [(transfer["payee"], transfer["detail"]) for transfer in listed] == [
+        ("ann", "10 was sent, and 15 is due"),
+        ("bo", "20 was sent, and 0 is due"),
+    ]
+
+
 def test_staging__takes_nothing_from_production(old, install, bank, request):
     def is_forwarded():
         return old.place.database.query("SELECT 1 FROM lease.outbox_sources WHERE is_allowed")
