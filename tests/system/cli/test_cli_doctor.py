@@ -13,7 +13,7 @@ import harness
 from leasectl import NO, YES, Leasectl
 from waiting import eventually
 
-QUERIES = pathlib.Path(__file__).resolve().parents[3] / "coordinator" / "report" / "queries"
+QUERIES = pathlib.Path(__file__).resolve().parents[3] / "coordinator" / "cli" / "doctor" / "queries"
 KEY = "6f1d0a7be25c48399f04c2d8e71b5a36"
 # Everything that is looked at where nothing is wrong.
 CHECKS = ["configuration", "token key", "clock", "version", "connections", "login", "old transactions", "standby", "migrations", "functions", "rights", "read-write",
@@ -169,7 +169,7 @@ def test_a_clock_that_is_wrong_here(place, login):
 
 def test_an_old_transaction_is_named_with_the_way_to_end_it(place):
     """Five minutes are too long for a test: the same query, with less patience."""
-    query = (QUERIES / "doctor_server.sql").read_text(encoding="utf-8").replace("interval '5 minutes'", "interval '0'")
+    query = (QUERIES / "server.sql").read_text(encoding="utf-8").replace("interval '5 minutes'", "interval '0'")
     query = query.replace("%", "%%").replace("$1", "true").replace("$2", "6")
     open_one = place.database.connect()
     open_one.autocommit = False
