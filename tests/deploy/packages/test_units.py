@@ -1,16 +1,20 @@
-# ctest: LABEL packages,long TIMEOUT 1200 TAKES 90
+# ctest: LABEL packages,long TIMEOUT 1200 TAKES 180
 """The packaged units work under a real systemd, with their sandboxes in force, in a systemd-nspawn container."""
 
+import json
 import os
 import re
+import sqlite3
 import tempfile
+import venv
 
 import pytest
 
-from debian import System
+from debian import ROOT, System
 from fileserver import FileServer
+from pages import snippet
 from processes import Child, descendants, run
-from test_installed_packages import configure
+from test_installed_packages import CTL, configure
 from waiting import eventually
 
 WORKER = "lease-worker@cleanup"
@@ -95,3 +99,32 @@ def test_the_units_remove_a_file(bare_place, system, inside):
         assert "NoNewPrivs:\t1" in inside("cat", f"/proc/{pid}/status")
         inside("systemctl", "stop", unit)
         assert inside("systemctl", "show", "--value", "--property=Result", unit).strip() == "success"
+
+
+def install_python_client(system, scratch):
+    """Installs it in /opt/client. pip runs outside the system, which lacks this machine's settings for an index."""
+    system.run("apt-get", "-qq", "install", "--yes", "--no-install-recommends", "python3-confluent-kafka", "tzdata")
+    venv.create(scratch, with_pip=True)
+    target = system.folder / "opt/client"
+    run([scratch / "bin/pip", "install", "--no-deps", "--target", target, ROOT / "clients/python"], limit=300)
+
+
+def test_the_job_of_the_readme__settles_once_without_the_sources(bare_place, system, inside, tmp_path):
+    install_python_client(system, tmp_path)
+    configure(system, bare_place)
+    override(system, "lease-coordinator", "Environment=LEASE_HTTP=127.0.0.1:0")
+    inside("systemctl", "daemon-reload")
+    inside("systemctl", "start", "lease-coordinator")
+    system.write("/root/settle.py", snippet("README.md", "settlement"))
+    settings = [
+        "PYTHONPATH=/opt/client",
+        f"LEASE_BROKERS={bare_place.kafka.brokers}",
+        f"LEASE_TOPIC_PREFIX={bare_place.prefix}",
+    ]
+    for outcome in ("Outcome.FINISHED", "Outcome.ALREADY_FINISHED"):
+        assert inside("env", "--chdir=/root", *settings, "/usr/bin/python3", "settle.py").strip() == outcome
+    shop = sqlite3.connect(system.folder / "root/shop.db")
+    paid = shop.execute("SELECT count(*), sum(amount) FROM payout GROUP BY period").fetchall()
+    assert paid == [(1000, 70000)] * 2
+    finished = json.loads(system.run(*CTL, "ls", "--state", "finished", "-o", "json"))
+    assert len(finished) == 2
