@@ -133,7 +133,9 @@ def test_existing_application(request, framework, server):
             "drop 4",
         ]
         assert [host.call(call) for call in calls] == ["ok"] * len(calls)
-        assert len(site.objects()) == 4
+        # The worker may be testing the store with a file of its own, which must be gone after the deletions.
+        stored = sorted(key for key in site.objects() if ".leasehold-probe-" not in key)
+        assert stored == ["documents/a", "documents/replaced", "documents/shared", "documents/계약서"]
         site.end_delays()
         assert sorted(site.objects()) == sorted(site.rows().values()) == ["documents/shared", "documents/계약서"]
 
