@@ -98,6 +98,13 @@ CREATE OR REPLACE VIEW lease.dead_transfers AS
    WHERE l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NOT NULL;
 COMMENT ON VIEW lease.dead_transfers IS 'The transfers that wait for an operator: refused, returned, undecided, or sent with an amount that differs.';
 
+-- It has its own condition, because a join with dead_transfers is quadratic until the statistics show a burst of failures.
+CREATE OR REPLACE VIEW lease.dead_items AS
+  SELECT l.kind, l.lease, l.ended_at
+    FROM lease.lease l
+   WHERE l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NULL;
+COMMENT ON VIEW lease.dead_items IS 'The dead items that wait for an operator, except those of lease.dead_transfers.';
+
 CREATE OR REPLACE VIEW lease.unsent_periods AS
   SELECT h.kind, h.lease, h.result #>> '{transfers,kind}' AS sends, h.changed_at AS since FROM lease.period_history h
    WHERE h.result ? 'transfers' AND h.changed_at < statement_timestamp() - interval '6 hours'
@@ -149,5 +156,5 @@ $$;
 GRANT EXECUTE ON FUNCTION lease.transfers_left TO lease_coordinator, lease_reader;
 GRANT EXECUTE ON FUNCTION lease.transfer_amounts TO lease_operator;
 GRANT SELECT ON lease.transfers, lease.releases, lease.transfer_counts, lease.dead_transfers, lease.unsent_periods, lease.release_problems,
-  lease.resolved_transfers TO lease_coordinator, lease_reader;
+  lease.resolved_transfers, lease.dead_items TO lease_coordinator, lease_reader;
 RESET ROLE;

@@ -59,6 +59,20 @@ def test_batch_claim__does_not_read_all_expired_items(lane):
     assert lane.value("SELECT count(*) FROM lease.leases WHERE holder = 'w'") == 2
 
 
+@pytest.mark.parametrize("earlier_state", ["finished", "dead"])
+def test_dead_items__that_the_statistics_miss_are_not_compared_with_each_other(new_lane, earlier_state):
+    lane = new_lane()
+    add = "INSERT INTO lease.lease (kind, lease, state, ended_at) SELECT %s, i, %s, now() FROM generate_series(1, %s) i"
+    lane.query(add, ("cleanup", earlier_state, 3))
+    lane.query("ANALYZE lease.lease")
+    lane.query(add, ("delivery", "dead", 3000))
+    query = pathlib.Path(ROOT, "coordinator/report/queries/problems/dead.sql").read_text(encoding="utf-8")
+    causes = {kind: cause for kind, _, cause, *_ in lane.query(query)}
+    assert causes["delivery"].startswith("1000 or more items died")
+    kinds = lane.value("SELECT count(*) FROM lease.kinds")
+    assert rows_read(lane, lambda: lane.query(query)) <= kinds * 3003
+
+
 def test_listing_by_prefix__reads_only_the_first_bundled_items(lane):
     lane.query("UPDATE lease.kind SET bundle_max = 1000 WHERE kind = 'delivery'")
     names = [f"logs/{n:04}" for n in range(5000)]

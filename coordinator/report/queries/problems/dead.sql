@@ -4,6 +4,5 @@ SELECT kind AS subject, min(ended_at) AS since,
               (array_agg(lease ORDER BY ended_at DESC))[1]) AS cause, NULL AS command,
        lease.choice('to list what a retry would run again', format('leasectl retry --kind %s --dry-run', kind)) AS choices
   FROM (SELECT l.* FROM lease.kinds AS k,   -- a thousand of each kind, so that none hides another
-               LATERAL (SELECT * FROM lease.leases WHERE state = 'dead' AND kind = k.kind AND dismissed_at IS NULL
-                           AND NOT EXISTS (SELECT FROM lease.dead_transfers AS t WHERE t.kind = k.kind AND t.lease = leases.lease) LIMIT 1000) AS l) AS last
+               LATERAL (SELECT * FROM lease.dead_items WHERE kind = k.kind LIMIT 1000) AS l) AS last
  GROUP BY kind ORDER BY 2, 1
