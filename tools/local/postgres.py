@@ -18,6 +18,7 @@ from waiting import eventually
 
 ACCOUNT = "postgres"          # initdb and postgres refuse to run as root
 SOCKET_PATH_MAX = 107         # bytes, a limit of the kernel
+SCRAM = "scram-sha-256"
 
 SETTINGS = {
     "listen_addresses": "'127.0.0.1'",
@@ -188,7 +189,8 @@ class Postgres(GivenPostgres):
 
     is_throwaway = True
 
-    def __init__(self, folder, fsync=True, settings=None, environment=None):
+    def __init__(self, folder, fsync=True, settings=None, environment=None, authentication=SCRAM):
+        self.authentication = authentication
         self.environment = environment or {}
         self.folder = os.path.abspath(folder)
         self.data = os.path.join(self.folder, "data")
@@ -214,7 +216,7 @@ class Postgres(GivenPostgres):
         if is_root():
             run(["chown", ACCOUNT, password_file])
         run([f"{self.programs}/initdb", "-D", self.data, "-U", "postgres", "-E", "UTF8", "--locale=C.UTF-8", "--no-sync",
-             "--auth-local=trust", "--auth-host=scram-sha-256", f"--pwfile={password_file}"], user=ACCOUNT, cwd="/")
+             "--auth-local=trust", f"--auth-host={self.authentication}", f"--pwfile={password_file}"], user=ACCOUNT, cwd="/")
         os.unlink(password_file)
         self.write_settings()
         return self

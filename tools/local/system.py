@@ -26,7 +26,7 @@ import time
 import application
 from kafka import GivenKafka, Kafka
 from place import Place
-from postgres import Database, GivenPostgres, Postgres
+from postgres import SCRAM, Database, GivenPostgres, Postgres
 from processes import end_descendants, free_port
 from story import play
 
@@ -109,11 +109,11 @@ def temporary_folder(in_memory=False):
 class System:
     """Holds the server and the broker. Entering starts them (in parallel, the broker takes seconds), leaving stops them."""
 
-    def __init__(self, folder, brokers=None, database=None, quick=True, parts=("database", "broker")):
+    def __init__(self, folder, brokers=None, database=None, quick=True, parts=("database", "broker"), authentication=SCRAM):
         self.folder = folder
         self.postgres = self.kafka = None
         if "database" in parts:
-            self.postgres = GivenPostgres(database) if database else Postgres(f"{folder}/postgres")
+            self.postgres = GivenPostgres(database) if database else Postgres(f"{folder}/postgres", authentication=authentication)
         if "broker" in parts:
             self.kafka = GivenKafka(brokers) if brokers else Kafka(f"{folder}/kafka", quick=quick, tell=tell)
 
@@ -184,8 +184,11 @@ def run_command(command, environment):
 
 
 def run_on_system(options):
+    # The tests connect thousands of times, and SCRAM's key stretching would take a twentieth of their processor time.
+    # A server that a test starts for itself still uses SCRAM.
+    authentication = SCRAM if options.bench else "md5"
     with temporary_folder(in_memory=not options.bench) as folder:
-        with System(folder, options.broker, options.database, not options.bench, options.parts) as system:
+        with System(folder, options.broker, options.database, not options.bench, options.parts, authentication) as system:
             code = run_command(options.command, system.environment(options.build))
             if code != 0:
                 system.keep_logs()
