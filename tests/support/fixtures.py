@@ -64,9 +64,9 @@ def sane_programs(reports):
     reports.assert_none()
 
 
-def folder_of(request, build):
+def folder_of(request, build, name_for_session="session"):
     """A folder for logs and files of one test (or of one file of tests), in the build folder. It stays for a look afterwards."""
-    path = pathlib.Path(build) / "test-files" / re.sub(r"[^A-Za-z0-9_.-]+", "_", request.node.nodeid.split("/")[-1])
+    path = pathlib.Path(build) / "test-files" / re.sub(r"[^A-Za-z0-9_.-]+", "_", request.node.nodeid.split("/")[-1] or name_for_session)
     if group := request.config.getoption("group", None):  # another group may be running tests of the same file
         path = path.with_name(f"{path.name}-{group}")
     shutil.rmtree(path, ignore_errors=True)

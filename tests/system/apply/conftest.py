@@ -1,15 +1,15 @@
-"""A coordinator for each file, and an application on each server that Leasehold has not touched."""
+"""A coordinator for each file or group, and an application on each server that Leasehold has not touched."""
 
 import pytest
 
 from adopters import application_on
-from audited import audited_place
+from audited import audited_place, file_or_group
 from outboxes import SERVERS
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope=file_or_group)
 def place(request, postgres, kafka, build):
-    with audited_place(request, postgres, kafka, build) as place:
+    with audited_place(request, postgres, kafka, build, "apply") as place:
         yield place
 
 
