@@ -60,7 +60,8 @@ static bool connect_kafka(struct cli *cli, struct exchange *exchange, struct err
     return (kind == NULL || name_topic(exchange, kind, error)) && cli_get_kafka(cli, &settings, error) &&
            kafka_producer_new(&options, &exchange->producer, error) &&
            (kind == NULL || exchange_set_kind(exchange, kind, error)) &&
-           watch_open(cli, topics, sizeof topics / sizeof topics[0], WATCH_END, &exchange->watch, error) &&
+           watch_open_waiting(cli, topics, sizeof topics / sizeof topics[0], WATCH_END, exchange->options.fetch_wait_ms,
+                              &exchange->watch, error) &&
            watch_catch_up(exchange->watch, BROKER_MS, error);
 }
 

@@ -18,7 +18,8 @@ typedef bool exchange_result_fn(void *context, const struct document *result, st
 struct exchange_options {
     const char *kind; /* NULL: exchange_set_kind follows */
     enum lease_command command;
-    int64_t wait_ms; /* for the results of one window */
+    int64_t wait_ms;   /* for the results of one window */
+    int fetch_wait_ms; /* See watch_open_waiting. */
     exchange_result_fn *on_result;
     void (*on_other)(void *context, const struct document *result); /* other senders' results; may be NULL */
     void *context;

@@ -71,11 +71,16 @@ static bool assign(struct watch *watch, int64_t since_ms, struct error *error) {
 
 bool watch_open(struct cli *cli, const enum topic_id *topics, size_t count, int64_t since_ms, struct watch **ret_watch,
                 struct error *error) {
+    return watch_open_waiting(cli, topics, count, since_ms, 0, ret_watch, error);
+}
+
+bool watch_open_waiting(struct cli *cli, const enum topic_id *topics, size_t count, int64_t since_ms, int fetch_wait_ms,
+                        struct watch **ret_watch, struct error *error) {
     struct kafka_settings settings;
     if (!cli_get_kafka(cli, &settings, error))
         return false;
     struct watch *watch = memory_alloc(sizeof *watch);
-    const struct kafka_reader_options options = {.settings = &settings, .group = cli_group(cli)};
+    const struct kafka_reader_options options = {.settings = &settings, .group = cli_group(cli), .wait_ms = fetch_wait_ms};
     watch->prefix = cli_topic_prefix(cli);
     bool is_ok = kafka_reader_new(&options, &watch->reader, error);
     for (size_t i = 0; i < count && is_ok; i++)

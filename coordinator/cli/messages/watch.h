@@ -31,6 +31,9 @@ enum watch_event {
 #define WATCH_END INT64_C(-1)
 bool watch_open(struct cli *cli, const enum topic_id *topics, size_t count, int64_t since_ms, struct watch **ret_watch,
                 struct error *error) MUST_USE;
+/* The broker holds an empty fetch that long, or 10 ms for 0. Records come at once, but WATCH_CAUGHT_UP comes no sooner. */
+bool watch_open_waiting(struct cli *cli, const enum topic_id *topics, size_t count, int64_t since_ms, int fetch_wait_ms,
+                        struct watch **ret_watch, struct error *error) MUST_USE;
 void watch_free(struct watch *watch); /* NULL allowed */
 enum watch_event watch_next(struct watch *watch, int timeout_ms, struct watch_record *ret_record, struct error *error);
 /* Skips records until WATCH_CAUGHT_UP. */

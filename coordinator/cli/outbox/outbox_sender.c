@@ -9,6 +9,7 @@
 
 enum {
     ANSWER_MS = 10000,
+    FETCH_WAIT_MS = 100, /* An idle forwarder asks each broker for results this often. */
     KNOWN_US = 30000000, /* since an older answer, other forwarders may have advanced the mark */
     FENCE_US = 60000000,
 };
@@ -34,6 +35,7 @@ static void take_other(void *sender, const struct document *result) {
 bool outbox_sender_open(struct outbox_sender *sender, struct cli *cli, struct error *error) {
     const struct exchange_options options = {.command = LEASE_COMMAND_REQUEST,
                                              .wait_ms = ANSWER_MS,
+                                             .fetch_wait_ms = FETCH_WAIT_MS,
                                              .on_result = take_result,
                                              .on_other = take_other,
                                              .context = sender};
