@@ -2,6 +2,7 @@
 """Every row of rules/seals.txt and redos.txt on each server, in both clients. The kits stand in for the coordinator."""
 
 import importlib
+import re
 import sys
 
 import pytest
@@ -16,6 +17,9 @@ payroll_on, seals = importlib.import_module("payroll").payroll_on, importlib.imp
 redos = importlib.import_module("test_redos")
 LACKS = {"postgresql": "lenient float", "mariadb": "filter", "mysql": "lenient filter"}
 IGNORING_CASE = "CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level1', deterministic = false)"
+# The results of the rows in which MariaDB differs most from the embedded databases of the clients' own suites: floats,
+# columns that are not grouped, sums inside another function, and payees that its collation takes for equal.
+PARTICULAR = "^float|^lenient|cy=4000|Di=|Ann=|unusable payee"
 
 
 @pytest.fixture(scope="module", params=["postgresql", "mariadb", "mysql"])
@@ -28,17 +32,29 @@ def shop(request):
         yield shop
 
 
-def test_python(shop):
+@pytest.fixture(params=[PARTICULAR, f"^(?!.*(?:{PARTICULAR}))"], ids=["particular", "others"])
+def results(request):
+    return request.param
+
+
+@pytest.fixture
+def rows(shop, results):
+    selected = [row for row in shop.seals if re.search(results, row[3])]
+    assert selected
+    return selected
+
+
+def test_python(shop, rows):
     with stack_of(shop, "driver") as stack:
-        for row in shop.seals:
+        for row in rows:
             with payroll_on(stack.database, shop.collation) as payroll:
                 seals.check(payroll, *row)
 
 
-def test_java(shop):
+def test_java(shop, results, rows):
     environment = {"PAYROLL_DATABASE": shop.jdbc_url, "PAYROLL_PAYEE": f"varchar(40) {shop.collation}"}
-    environment |= {"PAYROLL_LACKS": shop.lacks}
-    assert run_java("SealsTest#seals", environment=environment) == len(shop.seals)
+    environment |= {"PAYROLL_LACKS": shop.lacks, "PAYROLL_RESULTS": results}
+    assert run_java("SealsTest#seals", environment=environment) == len(rows)
 
 
 @pytest.mark.slow

@@ -12,6 +12,7 @@ import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import leasehold.internal.job.seal.SealFaults;
 import org.junit.jupiter.api.DynamicTest;
@@ -25,11 +26,16 @@ class SealsTest {
     /** The marks of the rows that are not for this server. */
     private static final List<String> LACKS =
             words(Objects.toString(System.getenv("PAYROLL_LACKS"), "lenient float"));
+    /** Selects the rows to run, by a part of their result. */
+    private static final Pattern RESULTS = Pattern.compile(Objects.toString(System.getenv("PAYROLL_RESULTS"), ""));
     private static final String[] PER_CURRENCY = {"per", "currency"};
 
     @TestFactory
     Stream<DynamicTest> seals() {
-        return each(rows("seals", 4).stream().filter(row -> !LACKS.contains(words(row.get(3)).get(0))), row -> {
+        var selected = rows("seals", 4).stream()
+                .filter(row -> !LACKS.contains(words(row.get(3)).get(0)))
+                .filter(row -> RESULTS.matcher(row.get(3)).find());
+        return each(selected, row -> {
             try (var payroll = new Payroll()) {
                 if (row.get(3).startsWith("float ")) {
                     payroll.query("ALTER TABLE payout MODIFY amount float");
