@@ -109,6 +109,8 @@ def test_refusals__are_listed_and_hold_up_no_other_row(place, app, kind, client)
     eventually(lambda: all(forwarder.metric(f'lease_outbox_rows_refused{{kind="{one}"}}') for one in (kind, missing)))
     assert forwarder.get("/readyz")[0] == 200
     rows = [row for row in place.ctl_json("stuck", app_database=app.url) if row["problem"] == "outbox_refused"]
+    # The coordinator also lists, for a minute, what the forwarder of an earlier test has reported.
+    rows = [row for row in rows if row["subject"].startswith(kind)]
     assert [row["subject"] for row in rows] == [kind, missing] and "duplicate_member" in rows[0]["detail"]
     assert session.withdraw(missing, "b") == "withdrawn"
     session.commit()
