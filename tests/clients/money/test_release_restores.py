@@ -24,6 +24,12 @@ def payer(request, app, bank, place, tmp_path):
         yield payer
 
 
+def await_coordinators_hold(month):
+    """`stuck` cannot show this, because it also names a restore that no forwarder has reported."""
+    held = "SELECT 1 FROM lease.outbox_sources WHERE kind = %s AND problem IN ('copy', 'behind')"
+    eventually(lambda: month.place.database.query(held, [month.kind]), 45, "the coordinator holds the outbox")
+
+
 def follow_restore_advice(month):
     """`stuck` reads both databases in turn, so it lists the outbox twice if a forwarder reports it in between."""
     (problem,) = eventually(lambda: len(found := month.problems("outbox_held")) == 1 and found, 45, every=0.5)
@@ -47,6 +53,8 @@ def test_restore__pays_nobody_again_although_the_bank_has_forgotten_its_keys(mon
     month.app.load(dump)
     month.app.forwarding = month.app.forwarder(month.place)
     month.release()
+    if moment == "released":  # An earlier backup has no transfers for the forwarder to report.
+        await_coordinators_hold(month)
     follow_restore_advice(month)
     eventually(lambda: month.release() in ("finished", "already_finished"), 60, every=0.5)
     month.payer.work(month.kind, lookup)
