@@ -16,6 +16,7 @@ def announce(lane, at, place="a", server="1", origin="a", mark=None, allow=None,
     told = {"place": place, "server": server, "origin": origin, "name": "shop", "mark": mark, "known": mark} | more
     answer = lane.decide(command(KIND, "announce", "~outbox", payload=json.dumps(told), code=allow), at=at)
     outbox = lane.value("SELECT basis -> 'outbox' FROM lease.journal WHERE number = %s", (answer.number,))
+    assert not (outbox["allowed"] and "problem" in outbox), "a forwarder would send the rows of a held outbox"
     return outbox.get("problem", outbox["allowed"])
 
 
