@@ -20,8 +20,8 @@ class Page(NamedTuple):
     text: str
 
     def number(self, element: str) -> Decimal:
-        """The number in the element with that id."""
-        (digits,) = re.findall(rf'id="{element}">([\d,.]+)<', self.text)
+        """The only number in the element with that id. A currency may follow it."""
+        (digits,) = re.findall(rf'id="{element}">\s*([\d,.]+)(?: [A-Z]+)?\s*<', self.text)
         return Decimal(digits.replace(",", ""))
 
     def hidden_fields(self) -> dict[str, str]:

@@ -1,6 +1,8 @@
 # mypy: allow-subclassing-any, allow-untyped-decorators
 """The approval page, which takes the place of the admin's form for a new Approval."""
 
+from collections.abc import Mapping
+from decimal import Decimal
 from http import HTTPStatus
 
 from django.contrib import admin
@@ -10,6 +12,8 @@ from django.shortcuts import redirect, render
 
 import leasehold
 from shop.models import Approval, Payout
+
+CURRENCY = "KRW"  # It applies if the seal names no currency.
 
 
 @admin.register(Approval)
@@ -46,10 +50,24 @@ class ApprovalAdmin(admin.ModelAdmin):
             return redirect(request.get_full_path())
 
         approval = Approval.objects.filter(period=period, seal=sealed.seal).first()
-        shown = {"sealed": sealed, "approval": approval, "tables": tables_of(sealed)}
+        shown = {
+            "sealed": sealed,
+            "approval": approval,
+            "currency": CURRENCY,
+            "totals": by_currency(sealed.totals),
+            "unsent": by_currency(sealed.preview.totals if sealed.preview else {}),
+            "tables": tables_of(sealed),
+        }
         if request.method == "POST":
             return show(HTTPStatus.CONFLICT, error="The amounts have changed. Read the list again.", **shown)
         return show(HTTPStatus.OK, **shown)
+
+
+def by_currency(totals: Mapping[str, Decimal]) -> dict[str, Decimal]:
+    """Renames the key "amount", which holds the total of a seal that names no currency."""
+    if not totals:
+        return {CURRENCY: Decimal(0)}
+    return {CURRENCY if name == "amount" else name: total for name, total in totals.items()}
 
 
 def tables_of(sealed: leasehold.SealedList) -> dict[str, object]:
@@ -57,7 +75,7 @@ def tables_of(sealed: leasehold.SealedList) -> dict[str, object]:
     tables: dict[str, object] = {
         "Largest payments": sealed.largest(10),
         "Negative amounts, which are not sent": sealed.negatives,
-        "Fractions of the currency's smallest unit": sealed.fractions("KRW"),
+        "Fractions of the currency's smallest unit": sealed.fractions(CURRENCY),
     }
     if sealed.preview:
         tables["New since the last release"] = sealed.preview.added

@@ -21,6 +21,7 @@ const token = document.querySelector('[name=csrfmiddlewaretoken], [name=_csrf]')
 if (withToken) body.set(token.name, token.value);
 return fetch(url, {method: 'POST', body}).then(answer => [answer.status, answer.url]);"""
 PAGE_WITH_TOKEN = {"django": "/admin/", "spring": "/login"}
+CURRENCY = {"django": "KRW", "spring": "USD"}
 
 
 def read_an_unprotected_table(shop, framework):
@@ -31,6 +32,14 @@ def read_an_unprotected_table(shop, framework):
     else:
         read = 'job.connection().createStatement().execute("SELECT count(*) FROM approval");'
         edit(shop.source / "src/main/java/shop/Royalties.java", "List<Long> page", f"{read} List<Long> page")
+
+
+def seal_the_currency(shop, framework):
+    if framework == "django":
+        edit(shop.source / "shop/jobs.py", "amount=Payout.amount)", 'amount=Payout.amount, currency="currency")')
+    else:
+        job = shop.source / "src/main/java/shop/Royalties.java"
+        edit(job, 'amount = "amount")', 'amount = "amount", currency = "currency")')
 
 
 def log_in(browser, shop, name):
@@ -61,6 +70,7 @@ def test_page__lets_only_an_approver_approve_the_amounts_that_it_has_shown(own_p
 
     with copied_shop(own_place, framework, SERVERS[server]) as shop:
         month, url, approver = shop.month, shop.approval_url(shop.month), Approver(shop)
+        code = CURRENCY[framework]
         read_an_unprotected_table(shop, framework)
         shop.set_up()
         add_sellers(shop, 4)
@@ -78,7 +88,8 @@ def test_page__lets_only_an_approver_approve_the_amounts_that_it_has_shown(own_p
 
         log_in(browser, shop, "ann")
         browser.wait_text("#doubts", "[unprotected_read]")
-        assert re.search(r"pays 2800 \w+ to 2 sellers.*Largest.*2 2100\n1 700\nNegative.*3 -70", shown(browser), re.S)
+        listed = rf"pays 2800 {code} to 2 sellers.*Largest.*2 2100 {code}\n1 700 {code}\nNegative.*3 -70 {code}"
+        assert re.search(listed, shown(browser), re.S)
         assert "2 2,100" in browser.text()
         assert browser.run(POST, url, seal, False)[0] == 403
         browser.shoot("list")
@@ -97,9 +108,30 @@ def test_page__lets_only_an_approver_approve_the_amounts_that_it_has_shown(own_p
         sell(shop, month, 2, -1000)
         sell(shop, month, 4, 100)
         redo(2870, "--despite", "send-royalties")
-        assert re.search(r"be sent: 70 .*New since.*\n4 70\nPaid too much.*\n2 700\b", shown(browser.open(url)), re.S)
+        listed = rf"be sent: 70 {code}.*New since.*\n4 70 {code}\nPaid too much.*\n2 700 {code}"
+        assert re.search(listed, shown(browser.open(url)), re.S)
         browser.shoot("redone")
 
         shop.database.admin.query("UPDATE payout SET amount = 9000 WHERE seller_id = 4")
         assert "seal" in browser.open(url).text("#error") and not browser.all("#approve")
         assert browser.open(shop.approval_url("2001-01")).text("#error") == "The month has not finished."
+
+
+@pytest.mark.parametrize(("framework", "server"), [("django", "postgresql"), ("spring", "mariadb")])
+def test_page__shows_each_currency_of_the_seal(own_place, framework, server):
+    with copied_shop(own_place, framework, SERVERS[server]) as shop:
+        seal_the_currency(shop, framework)
+        shop.set_up()
+        by_seller = "GENERATED ALWAYS AS (CASE WHEN seller_id = 2 THEN 'EUR' ELSE 'JPY' END) STORED"
+        shop.database.admin.query(f"ALTER TABLE payout ADD COLUMN currency varchar(3) {by_seller}")
+        add_sellers(shop, 3)
+        for seller, amount in {1: 1000, 2: 3000, 3: 100}.items():
+            sell(shop, shop.month, seller, amount)
+        shop.start()
+
+        page = Approver(shop).wait_for_list(shop.month)
+        text = " ".join(re.sub(r"<[^>]*>", " ", page.text).split())
+        euros = {"django": "2,100 EUR", "spring": "2,100.00 EUR"}[framework]
+        assert f"The month pays {euros} and 770 JPY to 3 sellers" in text
+        assert f"2 {euros} 1 700 JPY 3 70 JPY" in text
+        assert CURRENCY[framework] not in text

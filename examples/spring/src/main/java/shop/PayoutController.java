@@ -1,10 +1,14 @@
 package shop;
 
+import java.math.BigDecimal;
 import java.security.Principal;
 import java.util.Currency;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Collectors;
 import leasehold.Leasehold;
 import leasehold.SealedList;
 import leasehold.UnsendableException;
@@ -20,7 +24,11 @@ import org.springframework.web.servlet.ModelAndView;
 /** The approval page. {@link Security} lets only approvers reach it. */
 @Controller
 class PayoutController {
+    /** It applies if the seal names no currency. */
     private static final String CURRENCY = "USD";
+
+    /** A payment as the page shows it. */
+    public record Row(String payee, String amount) {}
 
     private final Leasehold leasehold;
     private final Approvals approvals;
@@ -45,6 +53,8 @@ class PayoutController {
         }
         String approver = approvals.findById(list.seal()).map(Approval::getApprover).orElse(null);
         return page(HttpStatus.OK).addObject("list", list).addObject("tables", tablesOf(list))
+                .addObject("total", textOf(list.totals()))
+                .addObject("unsent", list.preview() == null ? null : textOf(list.preview().totals()))
                 .addObject("approver", approver);
     }
 
@@ -72,23 +82,48 @@ class PayoutController {
     }
 
     private ModelAndView page(HttpStatus status) {
-        return new ModelAndView("approval", Map.of("periods", payouts.latestPeriods(), "currency", CURRENCY), status)
-                .addObject("decimals", Currency.getInstance(CURRENCY).getDefaultFractionDigits());
+        return new ModelAndView("approval", Map.of("periods", payouts.latestPeriods()), status);
     }
 
     /** The payments that an approver should look at, by heading. */
-    private static Map<String, List<SealedList.Payment>> tablesOf(SealedList list) {
-        Map<String, List<SealedList.Payment>> tables = new LinkedHashMap<>();
-        tables.put("Largest payments", list.largest(10));
-        tables.put("Negative amounts, which are not sent", list.negatives());
-        tables.put("Fractions of the currency's smallest unit", list.fractions(CURRENCY));
+    private static Map<String, List<Row>> tablesOf(SealedList list) {
+        Map<String, List<Row>> tables = new LinkedHashMap<>();
+        tables.put("Largest payments", rowsOf(list.largest(10)));
+        tables.put("Negative amounts, which are not sent", rowsOf(list.negatives()));
+        tables.put("Fractions of the currency's smallest unit", rowsOf(list.fractions(CURRENCY)));
         if (list.preview() != null) {
-            tables.put("New since the last release", list.preview().added());
-            tables.put("Paid too much, which is not taken back", list.preview().overpaid());
-            tables.put("Paid too little, which is not made up", list.preview().underpaid());
-            tables.put("Refused or returned, and sent only after a retry", list.preview().stopped());
+            tables.put("New since the last release", rowsOf(list.preview().added()));
+            tables.put("Paid too much, which is not taken back", rowsOf(list.preview().overpaid()));
+            tables.put("Paid too little, which is not made up", rowsOf(list.preview().underpaid()));
+            tables.put("Refused or returned, and sent only after a retry", rowsOf(list.preview().stopped()));
         }
         tables.values().removeIf(List::isEmpty);
         return tables;
+    }
+
+    private static List<Row> rowsOf(List<SealedList.Payment> payments) {
+        return payments.stream()
+                .map(one -> new Row(one.payee(), textOf(one.amount(), Objects.toString(one.currency(), CURRENCY))))
+                .toList();
+    }
+
+    /** The key "amount" holds the total of a seal that names no currency. */
+    private static String textOf(Map<String, BigDecimal> totals) {
+        if (totals.isEmpty()) {
+            return textOf(BigDecimal.ZERO, CURRENCY);
+        }
+        return totals.entrySet().stream()
+                .map(total -> textOf(total.getValue(), total.getKey().equals("amount") ? CURRENCY : total.getKey()))
+                .collect(Collectors.joining(" and "));
+    }
+
+    /** Shows the currency's decimals, and more if the amount has more. An unknown currency has none. */
+    private static String textOf(BigDecimal amount, String currency) {
+        int usual = Currency.getAvailableCurrencies().stream()
+                .filter(known -> known.getCurrencyCode().equals(currency))
+                .mapToInt(Currency::getDefaultFractionDigits)
+                .reduce(0, Math::max);
+        int decimals = Math.max(usual, amount.stripTrailingZeros().scale());
+        return String.format(Locale.ROOT, "%,." + decimals + "f %s", amount, currency);
     }
 }
