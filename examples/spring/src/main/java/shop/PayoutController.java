@@ -27,6 +27,10 @@ class PayoutController {
     /** It applies if the seal names no currency. */
     private static final String CURRENCY = "USD";
 
+    private static final Map<String, Integer> DECIMALS = Currency.getAvailableCurrencies().stream()
+            .filter(currency -> currency.getDefaultFractionDigits() > 0)
+            .collect(Collectors.toMap(Currency::getCurrencyCode, Currency::getDefaultFractionDigits));
+
     /** A payment as the page shows it. */
     public record Row(String payee, String amount) {}
 
@@ -53,8 +57,8 @@ class PayoutController {
         }
         String approver = approvals.findById(list.seal()).map(Approval::getApprover).orElse(null);
         return page(HttpStatus.OK).addObject("list", list).addObject("tables", tablesOf(list))
-                .addObject("total", textOf(list.totals()))
-                .addObject("unsent", list.preview() == null ? null : textOf(list.preview().totals()))
+                .addObject("total", totalsText(list.totals()))
+                .addObject("unsent", list.preview() == null ? null : totalsText(list.preview().totals()))
                 .addObject("approver", approver);
     }
 
@@ -108,7 +112,7 @@ class PayoutController {
     }
 
     /** The key "amount" holds the total of a seal that names no currency. */
-    private static String textOf(Map<String, BigDecimal> totals) {
+    private static String totalsText(Map<String, BigDecimal> totals) {
         if (totals.isEmpty()) {
             return textOf(BigDecimal.ZERO, CURRENCY);
         }
@@ -119,10 +123,7 @@ class PayoutController {
 
     /** Shows the currency's decimals, and more if the amount has more. An unknown currency has none. */
     private static String textOf(BigDecimal amount, String currency) {
-        int usual = Currency.getAvailableCurrencies().stream()
-                .filter(known -> known.getCurrencyCode().equals(currency))
-                .mapToInt(Currency::getDefaultFractionDigits)
-                .reduce(0, Math::max);
+        int usual = DECIMALS.getOrDefault(currency, 0);
         int decimals = Math.max(usual, amount.stripTrailingZeros().scale());
         return String.format(Locale.ROOT, "%,." + decimals + "f %s", amount, currency);
     }
