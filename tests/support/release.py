@@ -26,7 +26,8 @@ FOURTH = "94b0d43fb8c6b61a6b7cac58bceb7166d46d9f02"  # 0.4.0
 FIFTH = "bb5b8d79d60e84319eeabc4be7d5ef7603a1784c"  # 0.5.0
 SIXTH = "7273c78fc68d9b8854e159eb70ab5d8136ac1a4b"  # 0.6.0
 SEVENTH = "1a97e34b3e49b2532e608427305c3fdf38a1b127"  # 0.7.0
-LATEST = SEVENTH
+V0_8_0 = "66b592179f6c37349a58c707de601703c3051fbc"
+LATEST = V0_8_0
 VERSIONS = {
     "0.1.0": COMMIT,
     "0.2.0": SECOND,
@@ -35,6 +36,7 @@ VERSIONS = {
     "0.5.0": FIFTH,
     "0.6.0": SIXTH,
     "0.7.0": SEVENTH,
+    "0.8.0": V0_8_0,
 }
 ROOT = Path(__file__).resolve().parents[2]
 TARGETS = ("lease-coordinator", "leasectl", "lease-worker", "lease-royalty", "worker_probe")

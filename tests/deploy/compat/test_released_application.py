@@ -1,7 +1,7 @@
 # ctest: LABEL compat TIMEOUT 1800 TAKES 150
-"""An application of release 0.7.0 through the upgrade: its set-up file, its periods, its transfers and its files.
+"""An application through the upgrade from 0.7.0 or later: its set-up file, periods, transfers and files.
 
-The tests of one server and client share a deployment. Each has periods of its own.
+The tests of one release, server and client share a deployment. Each has periods of its own.
 """
 
 import contextlib
@@ -23,6 +23,8 @@ from rolling import released_deployment
 from waiting import eventually
 
 VERSION = "0.7.0"
+VERSIONS = ("0.7.0", "0.8.0")
+SITES = [f"{version}-{server}-{client}" for version in VERSIONS for server in SERVERS for client in ("python", "java")]
 WHO = ("--actor", "ann", "--reason", "a test")
 COLUMNS = "period varchar(20), contract_id varchar(20), amount decimal(12, 2), currency char(3)"
 TABLES = {
@@ -111,13 +113,14 @@ def store_files(site, old):
     eventually(lambda: site.app.keys("due_at > now() + INTERVAL '29' DAY") == ["unused", "used-again"], 60)
 
 
-@pytest.fixture(scope="module", params=[f"{server}-{client}" for server in SERVERS for client in ("python", "java")])
+@pytest.fixture(scope="module", params=SITES)
 def site(request, postgres, kafka, build, tmp_path_factory):
-    (server, client), folder = request.param.split("-"), folder_of(request, build) / request.param
+    (version, server, client), folder = request.param.split("-"), folder_of(request, build) / request.param
     folder.mkdir()
     with contextlib.ExitStack() as stack:
         app, bank = stack.enter_context(app_on(server, request)), stack.enter_context(Bank())
-        rolling = stack.enter_context(released_deployment(Place(postgres, kafka, build, folder), release.SEVENTH))
+        place = Place(postgres, kafka, build, folder)
+        rolling = stack.enter_context(released_deployment(place, release.VERSIONS[version]))
         site = SimpleNamespace(app=app, bank=bank, store=tmp_path_factory.mktemp("store"))
         site.ctl, bank.forgets = Leasectl.of(rolling.old, app_database=app.url), True
         for table, columns in TABLES.items():
