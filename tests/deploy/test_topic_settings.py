@@ -80,7 +80,7 @@ def test_a_forbidden_required_setting_is_an_error(forbidding):
 
 def test_topics_of_an_earlier_release_get_clean_elections_and_keep_their_other_settings(forbidding):
     place = forbidding()
-    release.view_of(place, release.SECOND).ctl("topics", "apply", "--kind", "sweep")
+    release.view_of(place, release.V0_2_0).ctl("topics", "apply", "--kind", "sweep")
     place.database.query(
         "INSERT INTO lease.kind (kind, mode, ttl_ms, ttl_max_ms, summary) VALUES ('sweep', 'pool', 1, 1, '')"
     )
@@ -104,6 +104,6 @@ def test_topics_of_an_earlier_release_get_clean_elections_and_keep_their_other_s
 
 def test_a_host_that_forbids_the_change_gets_a_warning(forbidding):
     place = forbidding(UNCLEAN)
-    release.view_of(place, release.SECOND).ctl("topics", "apply")
+    release.view_of(place, release.V0_2_0).ctl("topics", "apply")
     told = Leasectl.of(place)("topics", "apply").check(YES).err
     assert f"cannot set {UNCLEAN}=false" in told and warnings_of(told) == {UNCLEAN}

@@ -1,6 +1,6 @@
 """The released versions, built from git history once into the cache. Each function defaults to 0.1.0.
 
-old = release.view_of(place, release.SECOND)   # the same database, topics and key, with the released programs
+old = release.view_of(place, release.V0_2_0)   # the same database, topics and key, with the released programs
 old.ctl("migrate"); old.coordinator().start(); old.program("lease-worker")
 """
 
@@ -19,23 +19,23 @@ from processes import run
 if TYPE_CHECKING:
     from place import Place
 
-COMMIT = "ea3b62276e1be43343d3094ed7dac3b120d252da"  # 0.1.0
-SECOND = "38dafd19750b8f24be6420ee6f1dd891b421d7ec"  # 0.2.0
-THIRD = "dfea9a8fb7bd55ac5c6b162de8c1690d4b0b71b1"  # 0.3.0
-FOURTH = "94b0d43fb8c6b61a6b7cac58bceb7166d46d9f02"  # 0.4.0
-FIFTH = "bb5b8d79d60e84319eeabc4be7d5ef7603a1784c"  # 0.5.0
-SIXTH = "7273c78fc68d9b8854e159eb70ab5d8136ac1a4b"  # 0.6.0
-SEVENTH = "1a97e34b3e49b2532e608427305c3fdf38a1b127"  # 0.7.0
+V0_1_0 = "ea3b62276e1be43343d3094ed7dac3b120d252da"
+V0_2_0 = "38dafd19750b8f24be6420ee6f1dd891b421d7ec"
+V0_3_0 = "dfea9a8fb7bd55ac5c6b162de8c1690d4b0b71b1"
+V0_4_0 = "94b0d43fb8c6b61a6b7cac58bceb7166d46d9f02"
+V0_5_0 = "bb5b8d79d60e84319eeabc4be7d5ef7603a1784c"
+V0_6_0 = "7273c78fc68d9b8854e159eb70ab5d8136ac1a4b"
+V0_7_0 = "1a97e34b3e49b2532e608427305c3fdf38a1b127"
 V0_8_0 = "66b592179f6c37349a58c707de601703c3051fbc"
 LATEST = V0_8_0
 VERSIONS = {
-    "0.1.0": COMMIT,
-    "0.2.0": SECOND,
-    "0.3.0": THIRD,
-    "0.4.0": FOURTH,
-    "0.5.0": FIFTH,
-    "0.6.0": SIXTH,
-    "0.7.0": SEVENTH,
+    "0.1.0": V0_1_0,
+    "0.2.0": V0_2_0,
+    "0.3.0": V0_3_0,
+    "0.4.0": V0_4_0,
+    "0.5.0": V0_5_0,
+    "0.6.0": V0_6_0,
+    "0.7.0": V0_7_0,
     "0.8.0": V0_8_0,
 }
 ROOT = Path(__file__).resolve().parents[2]
@@ -48,14 +48,14 @@ def since(first: str) -> list[object]:
     return [pytest.param(VERSIONS[version], id=version) for version in versions[versions.index(first) :]]
 
 
-def require_history(commit: str = COMMIT) -> None:
+def require_history(commit: str = V0_1_0) -> None:
     if subprocess.run(["git", "cat-file", "-e", commit], cwd=ROOT, capture_output=True, check=False).returncode:
         raise Missing(
             f"the released commit {commit[:7]} is not in {ROOT}: use a full git clone, or run `git fetch --unshallow`"
         )
 
 
-def source(commit: str = COMMIT) -> Path:
+def source(commit: str = V0_1_0) -> Path:
     """The released source tree, with its SQL scripts, examples and headers."""
 
     def fill(folder: Path) -> None:
@@ -67,7 +67,7 @@ def source(commit: str = COMMIT) -> Path:
     return cached(f"release-{commit[:7]}-source", fill)
 
 
-def build(commit: str = COMMIT) -> Path:
+def build(commit: str = V0_1_0) -> Path:
     """The released build directory, laid out like build/."""
 
     def fill(folder: Path) -> None:
@@ -103,7 +103,7 @@ def benchmark_build(commit: str = LATEST) -> Path:
     return cached(f"release-{commit[:7]}-benchmark", fill)
 
 
-def view_of(place: "Place", commit: str = COMMIT) -> "Place":
+def view_of(place: "Place", commit: str = V0_1_0) -> "Place":
     """`place` with the released programs. Closing `place` also ends the coordinators started through the view."""
     view = copy.copy(place)
     view.build = str(build(commit))

@@ -184,7 +184,7 @@ def main() -> int:
             print(f"lint: skipped, because {error}")
             return 0
         os.chdir(ROOT)
-        files, released = new_files(ROOT, release.COMMIT), released_files()
+        files, released = new_files(ROOT, release.V0_1_0), released_files()
     if options.action == "format":
         return 0 if all(map(passes, formatters(files))) else 1
     steps = list(checks(files, released))

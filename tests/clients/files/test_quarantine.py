@@ -301,7 +301,7 @@ def test_fate__names_what_is_wrong(site):
 def test_version_2__deletes_as_before_but_has_no_quarantine(request, place, tmp_path, server):
     with app_on(server, request) as app:
         app.load(
-            (release.source(release.FIFTH) / SCRIPTS / f"outbox.{'mysql' if app.is_mysql else server}.sql").read_text()
+            (release.source(release.V0_5_0) / SCRIPTS / f"outbox.{'mysql' if app.is_mysql else server}.sql").read_text()
         )
         site, ctl = Folder(app, tmp_path), Leasectl.of(place, app_database=app.url)
         place.ctl("kind", "add", site.kind, "--mode", "pool", "--attempts", "1000", "--backoff-max", "1s")

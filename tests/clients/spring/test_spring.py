@@ -28,7 +28,7 @@ IMPORTS += [f"org.springframework.{name}" for name in SPRING.split()]
 
 @pytest.fixture(scope="module")
 def project(installed_java_client, tmp_path_factory):
-    released = release.source(release.SECOND)
+    released = release.source(release.V0_2_0)
     folder = shutil.copytree(released / "examples/spring", tmp_path_factory.mktemp("application") / "spring")
     sources, pom = folder / "src/main/java/royalties", folder / "pom.xml"
     shutil.copy(released / "tests/clients/TestEndpoints.java", sources)

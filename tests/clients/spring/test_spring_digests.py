@@ -25,7 +25,7 @@ def test_stored_digest__of_the_last_release_compares(place):
         return re.search(r"attempt (\w+)", said)[1]
 
     place.database.query("CREATE TABLE fx AS SELECT 0.7::float8 AS rate, now() AS since, NULL AS note")
-    assert attempt(release.source(release.THIRD), "june") == "began"
+    assert attempt(release.source(release.V0_3_0), "june") == "began"
     assert [attempt(ROOT, "june"), attempt(ROOT, "june")] == ["began", "began"]
     place.database.query("UPDATE fx SET rate = 0.6")
     assert attempt(ROOT, "june") == "refused"

@@ -41,6 +41,6 @@ class Rolling:
 
 
 @contextlib.contextmanager
-def released_deployment(place: Place, commit: str = release.SECOND) -> Iterator[Rolling]:
+def released_deployment(place: Place, commit: str = release.V0_2_0) -> Iterator[Rolling]:
     with contextlib.closing(place):
         yield Rolling(place, commit)

@@ -14,7 +14,7 @@ from waiting import eventually
 
 @pytest.fixture(scope="module", params=SERVERS)
 def site(request, postgres, kafka, build):
-    with upgraded_site(release.FIFTH, request, postgres, kafka, build) as site:
+    with upgraded_site(release.V0_5_0, request, postgres, kafka, build) as site:
         yield site
 
 

@@ -18,7 +18,7 @@ each_client = pytest.mark.parametrize("client", CLIENTS)
 
 @pytest.fixture(scope="module", params=SERVERS)
 def site(request, postgres, kafka, build):
-    with upgraded_site(release.FOURTH, request, postgres, kafka, build) as site:
+    with upgraded_site(release.V0_4_0, request, postgres, kafka, build) as site:
         yield site
 
 

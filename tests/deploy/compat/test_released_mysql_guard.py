@@ -20,7 +20,7 @@ def test_released_guard__keeps_its_pin_and_its_database(any_mysql_server, build,
         for shop in (old, twin):
             stack.callback(shop.database.drop)
             shop.database.script(SCHEMA)
-        leasectl_for(release.build(release.THIRD), old.database.url())("guard", "add", *GUARD).check(YES)
+        leasectl_for(release.build(release.V0_3_0), old.database.url())("guard", "add", *GUARD).check(YES)
         triggers, pin = old.sql("SHOW TRIGGERS"), old.pin().take(None)
         assert old.findings() == [] and twin.leasectl("guard", "ls", "-o", "json").json == []
         twin.leasectl("guard", "remove", "contract").check(DATA)
@@ -40,7 +40,7 @@ def test_released_guard__keeps_its_pin_and_its_database(any_mysql_server, build,
         assert old.sql("SELECT COUNT(*) FROM lease_guard.guard") == [(2,)]
 
 
-@pytest.mark.parametrize("released", [release.THIRD, release.FOURTH], ids=["0.3.0", "0.4.0"])  # whose guards are older
+@pytest.mark.parametrize("released", [release.V0_3_0, release.V0_4_0], ids=["0.3.0", "0.4.0"])  # whose guards are older
 def test_upgrade__replaces_no_procedure_until_the_live_run_has_ended(mysql_database, build, released):
     with contextlib.closing(Shop(mysql_database, build)) as shop:
         mysql_database.script(SCHEMA + "CREATE TABLE paid (fence bigint)")

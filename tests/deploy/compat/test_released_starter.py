@@ -34,7 +34,7 @@ REACTOR = """<project><modelVersion>4.0.0</modelVersion><groupId>test</groupId><
 
 def package(folder, library):
     """Builds the released example, with its guide's bean, on the starter of `library`. Installs nothing."""
-    released = release.source(release.SECOND)
+    released = release.source(release.V0_2_0)
     shutil.copytree(library / "clients/java", folder / "java", ignore=shutil.ignore_patterns("target"))
     app = shutil.copytree(released / "examples/spring", folder / "app")
     shutil.copy(released / "tests/clients/TestEndpoints.java", app / "src/main/java/royalties")
@@ -56,7 +56,7 @@ def package(folder, library):
 @pytest.fixture(scope="module")
 def released():
     return cached(
-        f"release-{release.SECOND[:7]}-spring", lambda folder: package(folder, release.source(release.SECOND))
+        f"release-{release.V0_2_0[:7]}-spring", lambda folder: package(folder, release.source(release.V0_2_0))
     )
 
 

@@ -167,7 +167,7 @@ def test_generations_go_on(site, language):
 
 
 def test_bundles_in_every_state_go_on(site):
-    has_brakes = site.commit not in (release.SECOND, release.THIRD)
+    has_brakes = site.commit not in (release.V0_2_0, release.V0_3_0)
     brake_after = 10 if has_brakes else 0  # as that release added the kind
     assert site.database.value("SELECT brake_after FROM lease.kinds WHERE kind = 'sweep'") == brake_after
     assert send(site, "sweep.request", "finished-3") == "final"

@@ -39,7 +39,7 @@ def refusal(database, sql, *parameters):
 @pytest.fixture(name="database")
 def fixture_database(postgres):
     database = postgres.create_database("lease_stored")
-    released = release.source(release.SECOND)
+    released = release.source(release.V0_2_0)
     for path in [released / "coordinator/report/queries/history_create.sql", *sql_files(released / "sql")]:
         database.query(pathlib.Path(path).read_text(encoding="utf-8"))
     database.query(TABLES)

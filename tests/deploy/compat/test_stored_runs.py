@@ -8,7 +8,7 @@ from rules import Lane, command, start
 
 def test_unfinished_runs_of_the_release__get_their_advice(bare_place):
     ctl = Leasectl.of(bare_place)
-    ctl("migrate", "--sql-dir", release.source(release.THIRD) / "sql").check(YES)
+    ctl("migrate", "--sql-dir", release.source(release.V0_3_0) / "sql").check(YES)
     lane = Lane(bare_place.database.conninfo)
     for name in ("changed", "cancelled", "finished"):
         grant = lane.grant_of(start(name, resources=[f"album/{name}"], pinned=["album"]))

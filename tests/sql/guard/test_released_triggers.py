@@ -54,7 +54,7 @@ def fixture_guarded(server):
 
 
 def released_guard():
-    return release.build(release.FIFTH) / "sql/guard.sql"
+    return release.build(release.V0_5_0) / "sql/guard.sql"
 
 
 def test_triggers__have_the_latest_releases_text_unless_the_version_is_higher(guarded, build):
