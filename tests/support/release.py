@@ -73,6 +73,7 @@ def build(commit: str = V0_1_0) -> Path:
     def fill(folder: Path) -> None:
         # Unoptimized, because that compiles fastest. Crash points let a test stop a program at a known step.
         options = ["-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_C_FLAGS_DEBUG=-w", "-DLEASE_CRASH_POINTS=ON"]
+        options.append("-DLEASE_SYSTEM_TESTS=ON")  # Since 0.8.0, worker_probe needs this.
         run(["cmake", "-S", source(commit), "-B", folder, "-G", "Ninja", *options])
         run(["cmake", "--build", folder, "--target", *TARGETS], limit=1800)
 
