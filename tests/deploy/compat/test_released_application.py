@@ -4,38 +4,13 @@
 The tests of one release, server and client share a deployment. Each has periods of its own.
 """
 
-import contextlib
-import secrets
-from types import SimpleNamespace
-
 import pytest
 
-import release
-from bank import Bank
-from fixtures import folder_of
-from job_programs import PROGRAMS, money_program
-from job_site import SERVERS
-from leasectl import NO, YES, Leasectl
+from application_site import WHO, operate, reference, sites_of, upgraded_application
+from leasectl import NO, YES
 from money_site import await_counts, earn, files, received
-from outboxes import app_on
-from place import Place
-from rolling import released_deployment
 from waiting import eventually
 
-VERSION = "0.7.0"
-VERSIONS = ("0.7.0", "0.8.0")
-SITES = [f"{version}-{server}-{client}" for version in VERSIONS for server in SERVERS for client in ("python", "java")]
-WHO = ("--actor", "ann", "--reason", "a test")
-COLUMNS = "period varchar(20), contract_id varchar(20), amount decimal(12, 2), currency char(3)"
-TABLES = {
-    "contract": "id int PRIMARY KEY, rate int",
-    "earning": f"{COLUMNS}, page int",
-    "payout": f"{COLUMNS}, label char(3)",
-    "approval": "seal char(64)",
-    "on_hold": "payee varchar(20)",
-    "ledger": "payee varchar(20), amount decimal(12, 2)",
-    "document": "file text",
-}
 EARNINGS = [("a", 10, "KRW"), ("a", 10, "KRW"), ("a", 3, "USD"), ("b", 4000, "KRW")]
 DUE = {"a/KRW": [20], "a/USD": [3], "b/KRW": [4000]}
 FATES = {"refused": "refused", "undecided": "unanswered", "waiting": "unavailable"}
@@ -49,16 +24,8 @@ RELEASED = {
 }
 
 
-def reference(period, payee):
-    return f"settlement/royalties/{period}/{payee}/KRW"
-
-
 def notify(site, program, period, payee, bank_id=None):
     program(f"notice {reference(period, payee)} {bank_id or site.bank.receipts[reference(period, payee)]}")
-
-
-def operate(site, command, period, payee, *options):
-    return site.ctl(*command.split(), f"transfers/{reference(period, payee)}", *options, *WHO)
 
 
 def booked(site, payee):
@@ -69,15 +36,6 @@ def labels(site, period):
     return sorted(label for (label,) in site.app.query("SELECT label FROM payout WHERE period = %s", period))
 
 
-def write_setup_file(app, folder):
-    """Logins belong to the whole server, so each site has its own."""
-    login = f"shop_{secrets.token_hex(4)}"
-    app.query(f"CREATE USER {login}")
-    path = folder / "leasehold.ini"
-    path.write_text((PROGRAMS / VERSION / "leasehold.ini").read_text().replace("shop_app", login))
-    return str(path)
-
-
 def store_periods(site, old):
     for period in ("approved", "crashed", "edited"):
         earn(site, period, EARNINGS)
@@ -85,6 +43,8 @@ def store_periods(site, old):
     site.seal = old("approve approved")
     for period in ("crashed", "edited"):
         assert old(f"settle {period} old crash").endswith("crashed")
+    ((basis,),) = site.app.query("SELECT basis FROM leasehold_job WHERE run LIKE %s AND part = ''", "%/crashed")
+    assert ("h64:" in basis) == site.has_fast_digests
 
 
 def store_transfers(site, old):
@@ -113,33 +73,9 @@ def store_files(site, old):
     eventually(lambda: site.app.keys("due_at > now() + INTERVAL '29' DAY") == ["unused", "used-again"], 60)
 
 
-@pytest.fixture(scope="module", params=SITES)
-def site(request, postgres, kafka, build, tmp_path_factory):
-    (version, server, client), folder = request.param.split("-"), folder_of(request, build) / request.param
-    folder.mkdir()
-    with contextlib.ExitStack() as stack:
-        app, bank = stack.enter_context(app_on(server, request)), stack.enter_context(Bank())
-        place = Place(postgres, kafka, build, folder)
-        rolling = stack.enter_context(released_deployment(place, release.VERSIONS[version]))
-        site = SimpleNamespace(app=app, bank=bank, store=tmp_path_factory.mktemp("store"))
-        site.ctl, bank.forgets = Leasectl.of(rolling.old, app_database=app.url), True
-        for table, columns in TABLES.items():
-            app.query(f"CREATE TABLE {table} ({columns})")
-        site.file = write_setup_file(app, folder)
-        site.ctl("apply", site.file, "--scripts", str(folder)).check(YES)
-        forwarder = app.forwarder(rolling.old)
-        with money_program(VERSION, client, rolling.released, rolling.old, app, bank, site.store) as old:
-            old("work")
-            for store in (store_periods, store_files, store_transfers):
-                store(site, old)
-        assert forwarder.stop()
-
-        rolling.upgrade()
-        site.ctl, bank.fate = Leasectl.of(rolling.new, app_database=app.url), lambda _: "ok"
-        site.ctl("apply", site.file, "--scripts", str(folder)).check(YES)
-        app.forwarder(rolling.new)
-        site.new = stack.enter_context(money_program(VERSION, client, release.ROOT, rolling.new, app, bank, site.store))
-        site.new("work")
+@pytest.fixture(scope="module", params=sites_of("0.7.0", "0.8.0"))
+def site(request):
+    with upgraded_application(request, store_periods, store_files, store_transfers) as site:
         yield site
 
 
