@@ -16,11 +16,15 @@ REDOS, CARRIED, MARKS = rows("redos", 4), rows("redos", 5), rows("redos", 2)
 
 
 def send_by_name(transfer):
-    if transfer.payee == "refused":
+    if transfer.payee == "refused" and transfer.currency != "USD":
         raise leasehold.TransferRefused
     if transfer.payee == "lost":
         raise TimeoutError
     return "receipt"
+
+
+def hold_by_name(_connection, transfer):
+    return "unverified" if transfer.payee == "held" and transfer.currency != "USD" else None
 
 
 def describe(payments):
@@ -43,12 +47,18 @@ def test_redo(payroll, row):
     payroll.seal(first, currency="currency")
     assert payroll.client.sealed_list("pay", JUNE).preview is None
     payroll.release()
-    payroll.send(send_by_name, hold=lambda _, transfer: "unverified" if transfer.payee == "held" else None)
+    payroll.send(send_by_name, hold=hold_by_name)
     if "returned" in first:
         payroll.notice(f"{KIND}/pay/{JUNE}/returned/KRW", "receipt", "closed")
         payroll.send(hold=lambda *_: "unverified")
+    *earlier_redos, last_redo = second.split(" then ")
+    for redo in earlier_redos:
+        payroll.start_over()
+        payroll.seal(redo, currency="currency")
+        payroll.release()
+        payroll.send(send_by_name, hold=hold_by_name)
     payroll.start_over()
-    payroll.seal(second, currency="currency")
+    payroll.seal(last_redo, currency="currency")
     preview = payroll.client.sealed_list("pay", JUNE).preview
     assert "; ".join(f"{name} {describe(listed)}" for name, listed in vars(preview).items() if listed) == expected
     release_despite(payroll, doubt)

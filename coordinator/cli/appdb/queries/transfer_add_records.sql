@@ -1,5 +1,5 @@
--- Gives a record to each transfer that is due and has none.
+-- Gives a record to each transfer that is due and has none. A list that a redo has replaced is not due.
 INSERT INTO leasehold_transfer (run, payee, state, amount, fence, key_number, sends, failures)
 SELECT d.run, d.payee, 'unsent', d.amount, 0, 0, 0, 0
   FROM leasehold_due d LEFT JOIN leasehold_transfer t ON t.run = d.run AND t.payee = d.payee
- WHERE t.run IS NULL AND CAST(d.amount AS decimal(48, 18)) > 0
+ WHERE t.run IS NULL AND CAST(d.amount AS decimal(48, 18)) > 0 AND d.run NOT LIKE '%/~released/%'

@@ -5,9 +5,9 @@ from typing import Any, NamedTuple
 
 from .._db import sql
 from .._job.sealing.sealed_rows import Query
-from .._job.store import job_table
+from .._job.store import job_table, release_note
 from .states import PAID, PERHAPS_PAID
-from .tables import name_of
+from .tables import FIRST_LIST, name_of
 
 PAGE = 1000
 
@@ -23,6 +23,7 @@ class DueAmounts:
     def __init__(self, driver: Any, run: str) -> None:
         self._driver = driver
         self._run = job_table.key_of(run)
+        self._run_of_note = job_table.key_of(release_note.run_of(run))
         self._due = name_of("due")
         self._records = name_of("transfer")
 
@@ -58,6 +59,14 @@ class DueAmounts:
     def may_have_paid_any(self) -> bool:
         states = ", ".join(f"'{state.value}'" for state in PAID + PERHAPS_PAID)
         return bool(self._execute(f"SELECT 1 FROM {self._records} WHERE run = %s AND state IN ({states}) LIMIT 1"))
+
+    def keep_if_first(self, earlier_seal: str) -> None:
+        """Keeps the first list that a redo replaces, because it shows which currencies were owed together."""
+        if sql.texts(self._driver, f"SELECT 1 FROM {self._due} WHERE run = %s LIMIT 1", self._run_of_note):
+            return
+        select = f"SELECT %s, %s, payee, amount FROM {self._due} WHERE run = %s AND seal = %s"
+        insert = f"INSERT INTO {self._due} (run, seal, payee, amount) {select}"
+        sql.change(self._driver, insert, self._run_of_note, FIRST_LIST, self._run, earlier_seal)
 
     def replace_earlier(self, seal: str, earlier_seals: list[str]) -> None:
         """Deletes the earlier copies. A payee whom the new seal lacks is due 0, so that a Sender lists any payment."""

@@ -15,6 +15,7 @@ from .._item import Item
 from .._wire import encode
 from . import names, tables
 from .coordinator_record import CoordinatorRecord
+from .currency_moves import Owed, may_have_moved
 from .states import PAID, PERHAPS_PAID, State
 from .tables import StoredTransfer, TransferTables
 from .transfer import Transfer
@@ -59,6 +60,7 @@ class HeldTransfer:
         currency = names.currency_of(self.key, self._plan)
         coordinator = CoordinatorRecord.of(item.payload)
         is_payable = Decimal(stored.due or 0) != 0 and row.state not in PAID
+        moved = self._find_paid_in_other_currency(transfers, stored.due, currency) if is_payable else None
         self.facts = TransferFacts(
             due=stored.due,
             currency=currency,
@@ -68,7 +70,7 @@ class HeldTransfer:
             keys_last=options.keys_last,
             now=tables.read_clock(driver) if options.keys_last or options.find else None,
             notices=transfers.read_notices(self.key) if stored.has_notices else (),
-            paid_in_other_currency=self._find_paid_in_other_currency(transfers, currency) if is_payable else None,
+            paid_in_other_currency=moved,
             coordinator=coordinator,
         )
 
@@ -129,11 +131,19 @@ class HeldTransfer:
             if column and not names.is_same_column(column, expected):
                 raise PayeeChanged(messages.PAYEE_CHANGED(self.run, column, expected))
 
-    def _find_paid_in_other_currency(self, transfers: TransferTables, currency: str | None) -> str | None:
+    def _find_paid_in_other_currency(
+        self, transfers: TransferTables, due: str | None, currency: str | None
+    ) -> str | None:
+        """Returns the amount and the currency of a payment that a redo may have moved into this transfer."""
         for key in names.keys_in_other_currencies(self.key, currency, self.release_note):
             other = transfers.read(self._seal, key)
             if other.row is None or other.row.state not in PAID + PERHAPS_PAID:
                 continue
-            if Decimal(other.row.amount) != Decimal(other.due or 0):
+            paid = Decimal(other.row.amount)
+            if paid == Decimal(other.due or 0):
+                continue
+            source = Owed(first=Decimal(transfers.read_first_due(key) or 0), now=Decimal(other.due or 0))
+            target = Owed(first=Decimal(transfers.read_first_due(self.key) or 0), now=Decimal(due or 0))
+            if may_have_moved(paid, source, target):
                 return names.describe_amount(other.row.amount, other.row.currency)
         return None

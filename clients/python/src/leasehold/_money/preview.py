@@ -7,6 +7,7 @@ from decimal import Context, Decimal
 from typing import NamedTuple
 
 from .._job.sealing.seal_faults import AMOUNT_CHARACTERS
+from .currency_moves import Owed, may_have_moved
 from .states import PAID, PERHAPS_PAID, State
 
 _EXACT = Context(prec=2 * AMOUNT_CHARACTERS)
@@ -56,6 +57,12 @@ class TransferBalance(NamedTuple):
     state: State
     recorded: Decimal
     """The amount that was sent, or was last tried."""
+    first: Decimal
+    """The amount in the first list that a redo has replaced, or is about to replace."""
+
+    @property
+    def owed(self) -> Owed:
+        return Owed(self.first, self.sealed.amount)
 
     @property
     def may_be_paid(self) -> bool:
@@ -69,12 +76,10 @@ class TransferBalance(NamedTuple):
 
 def preview_of(balances: Iterable[TransferBalance]) -> ReleasePreview:
     balances = sorted(balances, key=lambda balance: balance.sealed.reference)
-    # If a payee has been paid another amount than is sealed now, a Sender pays that payee in no other currency either.
-    differing_payees = {
-        balance.sealed.payee
-        for balance in balances
-        if balance.may_be_paid and balance.recorded != balance.sealed.amount
-    }
+    paid_to = defaultdict[str, list[TransferBalance]](list)
+    for balance in balances:
+        if balance.may_be_paid:
+            paid_to[balance.sealed.payee].append(balance)
     to_send, added, stopped, paid, perhaps_paid, overpaid, underpaid = (list[Payment]() for _ in range(7))
     for balance in balances:
         payment = balance.sealed
@@ -83,7 +88,7 @@ def preview_of(balances: Iterable[TransferBalance]) -> ReleasePreview:
             _add_if_positive(paid if balance.state in PAID else perhaps_paid, payment, received)
             _add_if_positive(overpaid, payment, _EXACT.subtract(received, due))
             _add_if_positive(underpaid, payment, _EXACT.subtract(due, received))
-        elif payment.payee in differing_payees:
+        elif any(may_have_moved(other.recorded, other.owed, balance.owed) for other in paid_to[payment.payee]):
             _add_if_positive(underpaid, payment, payment.amount)
         elif balance.is_stopped:
             _add_if_positive(stopped, payment, payment.amount)

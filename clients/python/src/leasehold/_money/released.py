@@ -37,6 +37,7 @@ class ReleasedPeriod:
     def read_balances(self, plan: Plan, sealed: Mapping[str, Decimal]) -> list[TransferBalance]:
         """Returns a balance for each transfer that is in the plan's sealed amounts, or has a record."""
         released = self.read_amounts()
+        first = ReleasedPeriod(self._driver, release_note.run_of(self._run)).read_amounts() or released
         rows = self._select("payee, state, amount", "transfer")
         records = {key: (State(state), Decimal(amount)) for key, state, amount in rows}
         earlier_currencies = release_note.read(self._driver, self._run).currencies or []
@@ -50,7 +51,7 @@ class ReleasedPeriod:
             state, recorded = records.get(key, (State.UNSENT, ZERO))
             if state in PERHAPS_PAID and not recorded:  # A restore has lost the amount.
                 recorded = released.get(key) or payment.amount
-            balances.append(TransferBalance(payment, released.get(key, ZERO), state, recorded))
+            balances.append(TransferBalance(payment, released.get(key, ZERO), state, recorded, first.get(key, ZERO)))
         return balances
 
     def _can_read(self, table: str) -> bool:

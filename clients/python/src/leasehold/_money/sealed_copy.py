@@ -45,6 +45,8 @@ class SealedCopy:
             self._require_seal(rows, rows.digest(copy))
             currencies = self._check_payments()
             self._write_note(rows.columns.payee, currencies, is_redone=bool(earlier_seals))
+            if earlier_seals and len(release_note.read(self._driver, self.run).currencies or []) > 1:
+                self.amounts.keep_if_first(earlier_seals[0])
         self.amounts.replace_earlier(self.seal, earlier_seals)
         return is_new
 

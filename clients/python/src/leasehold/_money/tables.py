@@ -11,6 +11,8 @@ from .._job.store.release_note import ReleaseNote
 from .states import State
 from .transfer_row import NOTICE_ID_CHARACTERS, ReturnNotice, TransferRow
 
+FIRST_LIST = "first"
+"""The `seal` of the first list that a redo has replaced. leasehold_due has it under the run of the release note."""
 _OLD_COLUMNS = TransferRow._fields[: TransferRow._fields.index("currency")]
 _CLOCKS = {sql.POSTGRESQL: "SELECT extract(epoch FROM clock_timestamp())", sql.MYSQL: "SELECT UNIX_TIMESTAMP()"}
 
@@ -68,6 +70,12 @@ class TransferTables:
             row = TransferRow(**values)._replace(state=State(columns["state"]))
         has_notices = bool(columns.get("noticed"))
         return StoredTransfer(columns["due"], row, has_notices, has_old_schema="noticed" not in columns)
+
+    def read_first_due(self, key: str) -> str | None:
+        """Returns the transfer's amount in the first list that a redo has replaced."""
+        query = f"SELECT amount FROM {self._due} WHERE run = %s AND seal = %s AND payee = %s"
+        rows = sql.texts(self._driver, query, self._run_of_note, FIRST_LIST, key)
+        return rows[0][0] if rows else None
 
     def write(self, key: str, last: TransferRow | None, row: TransferRow, *, has_old_schema: bool) -> bool:
         """Returns False unless the record is still `last`. If that is None but a record exists, the insert raises."""

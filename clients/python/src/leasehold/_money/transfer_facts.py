@@ -24,7 +24,7 @@ class TransferFacts(NamedTuple):
     """The seconds on the database's clock, if `find` or `keys_last` needs them."""
     notices: Sequence[ReturnNotice]
     paid_in_other_currency: str | None
-    """An amount and a currency that the payee may have got, and that a redo has changed since."""
+    """An amount and a currency that the payee may have got, and that a redo may have moved into this transfer."""
     coordinator: CoordinatorRecord
 
     def differs_from_due(self, row: TransferRow) -> bool:

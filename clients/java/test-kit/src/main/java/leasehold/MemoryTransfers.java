@@ -81,6 +81,11 @@ final class MemoryTransfers extends TransferTables {
     }
 
     @Override
+    public synchronized void keepAsFirst(Connection connection, String run, String seal, String noteRun) {
+        put(copiesOf(noteRun), FIRST_LIST, new TreeMap<>(copiesOf(run).get(seal)));
+    }
+
+    @Override
     public synchronized void deleteCopy(Connection connection, String run, String seal) {
         put(copiesOf(run), seal, null);
     }

@@ -37,8 +37,15 @@ class RedosTest {
                     payroll.notice(Payroll.RUN + "/returned/KRW", "receipt", "closed");
                     payroll.send(byName());
                 }
+                List<String> redos = List.of(row.get(1).split(" then "));
+                for (String redo : redos.subList(0, redos.size() - 1)) {
+                    payroll.startOver();
+                    payroll.seal(redo, "amount", "per", "currency");
+                    payroll.release();
+                    payroll.send(byName());
+                }
                 payroll.startOver();
-                payroll.seal(row.get(1), "amount", "per", "currency");
+                payroll.seal(redos.get(redos.size() - 1), "amount", "per", "currency");
                 ReleasePreview preview = payroll.job().sealedList().orElseThrow().preview();
                 assertEquals(row.get(2), describe(preview));
                 releaseDespite(payroll, row.get(3));
@@ -123,11 +130,15 @@ class RedosTest {
     }
 
     private static Sender byName() {
-        return new Sender(transfer -> switch (transfer.payee()) {
+        return new Sender(transfer -> switch (fateOf(transfer)) {
             case "refused" -> throw new TransferRefusedException("closed");
             case "lost" -> throw new Payroll.Crash();
             default -> "receipt";
-        }).hold((connection, transfer) -> transfer.payee().equals("held") ? "unverified" : null);
+        }).hold((connection, transfer) -> fateOf(transfer).equals("held") ? "unverified" : null);
+    }
+
+    private static String fateOf(Transfer transfer) {
+        return "USD".equals(transfer.currency()) ? "paid" : transfer.payee();
     }
 
     private static void releaseDespite(Payroll payroll, String doubt) {

@@ -70,7 +70,7 @@ class TransferRecordsTest extends TransferFixture {
         payroll.startOver();
         release("cy 3", "per", "currency");
         assertEquals(List.of("ann 0", "bo 0", "cy/KRW 3.00"),
-                payroll.query("SELECT payee, amount FROM leasehold_due ORDER BY 1"));
+                payroll.query("SELECT payee, amount FROM leasehold_due WHERE seal <> 'first' ORDER BY 1"));
         payroll.kit.forward("transfers");
         assertFalse(payroll.kit.payload("transfers", ANN).has("currency"));
     }
@@ -295,11 +295,14 @@ class TransferRecordsTest extends TransferFixture {
 
     @Test
     void anOpenPaymentIsNotRepeatedIfThePayeeWasPaidInAnotherCurrency() {
+        release("ann 70", "per", "currency");
+        payroll.send();
+        payroll.startOver();
         release("ann 70; ann 5 currency=USD", "per", "currency");
         payroll.send(throwing(new IOException()));
         payroll.startOver();
         release("ann 5 currency=USD", "per", "currency");
-        assertEquals("", payroll.send(new Sender(payroll::accept).find(transfer -> null)));
+        assertEquals("ann=70KRW", payroll.send(new Sender(payroll::accept).find(transfer -> null)));
     }
 
     @Test

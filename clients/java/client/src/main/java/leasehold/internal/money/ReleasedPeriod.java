@@ -58,6 +58,8 @@ record ReleasedPeriod(Connection connection, JobStore store, ReleasedTables tabl
     List<TransferBalance> readBalances(Plan plan, List<Due> sealedList) throws SQLException {
         Map<String, BigDecimal> sealed = ReleasedTables.amountsByKey(sealedList);
         Map<String, BigDecimal> released = readAmounts();
+        Map<String, BigDecimal> kept = tables.readAmounts(connection, store.ofReleaseNote().run());
+        Map<String, BigDecimal> first = kept.isEmpty() ? released : kept;
         Map<String, Recorded> records = tables.readRecords(connection, store.run());
         List<String> currencies = ReleaseNote.of(store.ofReleaseNote().readPeriod(connection)).currencies();
         Set<String> keys = new TreeSet<>(sealed.keySet());
@@ -68,17 +70,18 @@ record ReleasedPeriod(Connection connection, JobStore store, ReleasedTables tabl
             BigDecimal amount = sealed.getOrDefault(key, BigDecimal.ZERO);
             var payment = new Payment(store.run() + "/" + key, TransferNames.payeeOf(key, currency), amount, currency);
             BigDecimal releasedAmount = released.getOrDefault(key, BigDecimal.ZERO);
-            balances.add(balanceOf(payment, releasedAmount, records.getOrDefault(key, NO_RECORD)));
+            BigDecimal firstAmount = first.getOrDefault(key, BigDecimal.ZERO);
+            balances.add(balanceOf(payment, releasedAmount, firstAmount, records.getOrDefault(key, NO_RECORD)));
         }
         return balances;
     }
 
-    private static TransferBalance balanceOf(Payment sealed, BigDecimal released, Recorded recorded) {
+    private static TransferBalance balanceOf(Payment sealed, BigDecimal released, BigDecimal first, Recorded recorded) {
         BigDecimal amount = recorded.amount();
         if (recorded.state().bank == Bank.MAYBE && amount.signum() == 0) { // A restore has lost the amount.
             amount = released.signum() != 0 ? released : sealed.amount();
         }
-        return new TransferBalance(sealed, released, recorded.state(), amount);
+        return new TransferBalance(sealed, released, recorded.state(), amount, first);
     }
 
     /** Returns the currency with which a key of an earlier seal ends, or null. */

@@ -37,6 +37,9 @@ record SealedCopy(Connection connection, TransferTables tables, JobStore sealedP
             Set<String> currencies = checkEntries();
             boolean isRedone = !copiedSeals.isEmpty();
             writeNote(currencies, isRedone);
+            if (isRedone) {
+                keepIfFirst(copiedSeals.get(0));
+            }
         }
         for (String seal : copiedSeals) {
             if (!seal.equals(plan.seal())) {
@@ -123,6 +126,15 @@ record SealedCopy(Connection connection, TransferTables tables, JobStore sealedP
             store.table().delete(connection, store.run(), JobStore.PERIOD);
         }
         store.table().insert(connection, store.run(), JobStore.PERIOD, note.toRow());
+    }
+
+    /** Keeps the first list that a redo replaces, because it shows which currencies were owed together. */
+    private void keepIfFirst(String earlierSeal) throws SQLException {
+        JobStore note = sealedPeriod.ofReleaseNote();
+        boolean hasSeveralCurrencies = ReleaseNote.of(note.readPeriod(connection)).currencies().size() > 1;
+        if (hasSeveralCurrencies && tables.readSeal(connection, note.run()) == null) {
+            tables.keepAsFirst(connection, run(), earlierSeal, note.run());
+        }
     }
 
     /** A payee whom only the earlier seal has becomes due 0, so that a Sender finds out whether it was paid. */

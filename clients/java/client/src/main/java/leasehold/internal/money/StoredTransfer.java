@@ -17,11 +17,15 @@ public record StoredTransfer(String due, TransferRow row, boolean hasNotices, bo
         return due != null && !TransferNames.isZero(due);
     }
 
+    BigDecimal dueOrZero() {
+        return new BigDecimal(Objects.toString(due, "0"));
+    }
+
     /** Tells whether the bank may have paid another amount than is due now. */
     boolean mayBePaidWrongly() {
         if (row == null || row.state().bank == Bank.NO) {
             return false;
         }
-        return new BigDecimal(Objects.toString(due, "0")).compareTo(new BigDecimal(row.amount())) != 0;
+        return dueOrZero().compareTo(new BigDecimal(row.amount())) != 0;
     }
 }

@@ -171,7 +171,7 @@ public final class TransferAttempt {
         List<ReturnNotice> notices =
                 transfer.hasNotices() ? tables.readNotices(connection, sealedPeriod.run(), key) : List.of();
         boolean isPayable = transfer.isAnythingDue() && row.state().bank != Bank.YES;
-        String paidInOtherCurrency = isPayable ? findPaidInOtherCurrency(connection, currency) : null;
+        String paidInOtherCurrency = isPayable ? findPaidInOtherCurrency(connection, transfer, currency) : null;
         var coordinator = new CoordinatorRecord(item.payload().path("transfer"));
         var facts = new TransferFacts(transfer.due(), currency, isInOutbox, notices, paidInOtherCurrency, coordinator);
         decision = new TransferDecision(facts, bank, coordinator.isRetryAfter(row.fence()));
@@ -209,14 +209,25 @@ public final class TransferAttempt {
     }
 
     /** A redo may have moved a paid payee to this currency. Returns that payment's amount and currency, or null. */
-    private String findPaidInOtherCurrency(Connection connection, String currency) throws SQLException {
+    private String findPaidInOtherCurrency(Connection connection, StoredTransfer own, String currency)
+            throws SQLException {
         for (String otherKey : TransferNames.keysInOtherCurrencies(key, currency, releaseNote)) {
             StoredTransfer other = tables.read(connection, sealedPeriod.run(), seal, otherKey);
-            if (other.mayBePaidWrongly()) {
+            if (!other.mayBePaidWrongly()) {
+                continue;
+            }
+            var source = new Owed(readFirstDue(connection, otherKey), other.dueOrZero());
+            var target = new Owed(readFirstDue(connection, key), own.dueOrZero());
+            if (Owed.mayHaveMoved(new BigDecimal(other.row().amount()), source, target)) {
                 return other.row().describeAmount();
             }
         }
         return null;
+    }
+
+    private BigDecimal readFirstDue(Connection connection, String transferKey) throws SQLException {
+        String noteRun = sealedPeriod.ofReleaseNote().run();
+        return tables.read(connection, noteRun, TransferTables.FIRST_LIST, transferKey).dueOrZero();
     }
 
     /** Writes what must have committed before the step: the record, and the transfer's row in the outbox. */

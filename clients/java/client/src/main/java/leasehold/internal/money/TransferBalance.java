@@ -3,7 +3,7 @@ package leasehold.internal.money;
 import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
 import java.util.stream.Collectors;
 import leasehold.ReleasePreview;
 import leasehold.SealedList.Payment;
@@ -13,28 +13,29 @@ import leasehold.SealedList.Payment;
  *
  * @param released the amount in the latest release
  * @param recorded the amount that was sent, or was last tried
+ * @param first the amount in the first list that a redo has replaced, or is about to replace
  */
-record TransferBalance(Payment sealed, BigDecimal released, TransferState state, BigDecimal recorded) {
+record TransferBalance(Payment sealed, BigDecimal released, TransferState state, BigDecimal recorded,
+        BigDecimal first) {
     static ReleasePreview previewOf(List<TransferBalance> balances) {
-        // If a payee has got a wrong amount in one currency, a Sender pays that payee nothing in any other.
-        Set<String> differingPayees = balances.stream().filter(TransferBalance::differs)
-                .map(balance -> balance.sealed.payee()).collect(Collectors.toSet());
+        Map<String, List<TransferBalance>> paidTo = balances.stream().filter(TransferBalance::mayBePaid)
+                .collect(Collectors.groupingBy(balance -> balance.sealed.payee()));
         var preview = new ReleasePreview(new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>(),
                 new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
         for (TransferBalance balance : balances) {
-            balance.addTo(preview, differingPayees);
+            balance.addTo(preview, paidTo.getOrDefault(balance.sealed.payee(), List.of()));
         }
         return preview;
     }
 
-    private void addTo(ReleasePreview preview, Set<String> differingPayees) {
+    private void addTo(ReleasePreview preview, List<TransferBalance> paidToPayee) {
         BigDecimal due = sealed.amount().max(BigDecimal.ZERO);
         if (mayBePaid()) {
             BigDecimal received = recorded.max(BigDecimal.ZERO);
             add(state.bank == TransferState.Bank.YES ? preview.paid() : preview.perhapsPaid(), received);
             add(preview.overpaid(), received.subtract(due));
             add(preview.underpaid(), due.subtract(received));
-        } else if (differingPayees.contains(sealed.payee())) {
+        } else if (paidToPayee.stream().anyMatch(other -> Owed.mayHaveMoved(other.recorded, other.owed(), owed()))) {
             add(preview.underpaid(), due);
         } else if (isStopped()) {
             add(preview.stopped(), due);
@@ -50,8 +51,8 @@ record TransferBalance(Payment sealed, BigDecimal released, TransferState state,
         return state.bank != TransferState.Bank.NO;
     }
 
-    private boolean differs() {
-        return mayBePaid() && recorded.compareTo(sealed.amount()) != 0;
+    private Owed owed() {
+        return new Owed(first, sealed.amount());
     }
 
     /** Tells whether only an operator's retry sends the transfer. */

@@ -9,7 +9,7 @@ import java.util.List;
  * @param currency null if the seal names none
  * @param isInOutbox whether the outbox of this database has sent the transfer's item
  * @param notices the notices that payments of this transfer have come back
- * @param paidInOtherCurrency what the payee may have got in another currency and is no longer due, or null
+ * @param paidInOtherCurrency a payment in another currency that a redo may have moved into this transfer, or null
  */
 record TransferFacts(String due, String currency, boolean isInOutbox, List<ReturnNotice> notices,
         String paidInOtherCurrency, CoordinatorRecord coordinator) {}

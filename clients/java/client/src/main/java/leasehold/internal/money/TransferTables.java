@@ -29,6 +29,8 @@ import leasehold.internal.money.TransferState.Verdict;
  */
 public class TransferTables {
     public static final int PAGE = 1000;
+    /** The seal of the first list that a redo has replaced. Its run is that of the release note. */
+    public static final String FIRST_LIST = "first";
     static final int RECEIPT_CHARACTERS = 500;
     static final int DETAIL_CHARACTERS = 1000;
     private static final List<String> FIELDS = List.of("state", "amount", "fence", "key_number", "sends", "failures",
@@ -101,6 +103,12 @@ public class TransferTables {
                         run, seal, payee);
             }
         }
+    }
+
+    /** Stores a copy again, as the {@link #FIRST_LIST}. */
+    public void keepAsFirst(Connection connection, String run, String seal, String noteRun) throws SQLException {
+        String insert = "INSERT INTO leasehold_due (run, seal, payee, amount) SELECT ?, ?, payee, amount" + OF_COPY;
+        Dialect.query(connection, insert, noteRun, FIRST_LIST, run, seal);
     }
 
     public void deleteCopy(Connection connection, String run, String seal) throws SQLException {
