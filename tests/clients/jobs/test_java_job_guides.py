@@ -1,6 +1,7 @@
 # ctest: LABEL clients,slow TIMEOUT 1200 TAKES 60
 """The programs of the pages for Spring Batch and plain Java, in the application guides/Guided.java."""
 
+import shlex
 from pathlib import Path
 
 from adopters import apply_pages
@@ -13,6 +14,10 @@ from shops import shop_on
 from spring_builds import compile_java, join, kit, libraries, run_junit, starter
 
 CONTRACTS = 1100
+SALES = (
+    "INSERT INTO sale (id, contract_id, amount, booked_at) VALUES "
+    "(1, 7, 100, '2026-06-30 23:59:59'), (2, 7, 5000, '2026-07-01 00:00:00'), (3, 1050, 20, '2026-06-01 00:00:00')"
+)
 SPRING = """beans.factory.annotation context.annotation jdbc.core scheduling.annotation stereotype transaction
 transaction.annotation batch.core.job batch.core.job.builder batch.core.job.parameters
 batch.core.launch batch.core.repository batch.core.step
@@ -22,10 +27,11 @@ IMPORTS += ["javax.sql", "leasehold", "leasehold.spring", "static shop.Guided"]
 IMPORTS += [f"org.springframework.{name}" for name in SPRING.split()]
 
 
-def write_pages(folder):
+def write_pages(folder, batch_job="batch", version=1):
     """Both pages have a job of the same name."""
     programs = snippets("job-plain.md", "job", "rehearsal", "payments")
-    programs += [code.replace('"royalties"', '"batch"') for code in snippets("job-spring-batch.md", "job", "rehearsal")]
+    for code in snippets("job-spring-batch.md", "job", "rehearsal"):
+        programs.append(code.replace('"royalties"', f'"{batch_job}"').replace("version = 1", f"version = {version}"))
     seal = snippet("job-plain.md", "seal").replace('"amount"', '"rate"')
     programs[0] = programs[0].replace(".execute(", f"{seal}.execute(")
     imports = "".join(f"import {name}.*;" for name in IMPORTS)
@@ -33,21 +39,32 @@ def write_pages(folder):
     return [Path(__file__).parent / "guides/Guided.java", folder / "Pages.java"]
 
 
-def test_pages__settle_two_months_and_send_each_payout_once(place, request, tmp_path):
+def fill(shop):
+    shop.query("DROP TABLE payout")
+    shop.query(
+        "CREATE TABLE payout (id serial PRIMARY KEY, period varchar(20), contract_id int, rate int, revenue int)"
+    )
+    shop.query("CREATE TABLE sale (id int PRIMARY KEY, contract_id int, amount int, booked_at datetime(6))")
+    shop.query(snippet("job-plain.md", "unique"))
+    shop.query(snippet("job-plain.md", "approval"))
+    shop.query("INSERT INTO contract (id, rate) VALUES " + ",".join(f"({n + 1}, 70)" for n in range(CONTRACTS)))
+    shop.query(SALES)
+
+
+def run_pages(place, shop, sources, *arguments):
     classpath = starter() + kit() + libraries(4)
-    classes = compile_java("guides", write_pages(tmp_path), classpath)
+    classes = compile_java("guides", sources, classpath)
+    settings = [f"--spring.datasource.url={shop.jdbc_url}", "--spring.batch.job.enabled=false"]
+    settings += ["--spring.batch.jdbc.initialize-schema=always", "--logging.level.root=WARN"]
+    return run([*JAVA, *JVM_QUICK, "-cp", join([classes, *classpath]), *arguments, *settings], env=place.environment())
+
+
+def test_pages__settle_two_months_and_send_each_payout_once(place, request, tmp_path):
     with shop_on("any_mysql", request) as shop:
-        shop.query("DROP TABLE payout")
-        shop.query("CREATE TABLE payout (id serial PRIMARY KEY, period varchar(20), contract_id int, rate int)")
-        shop.query(snippet("job-plain.md", "unique"))
-        shop.query(snippet("job-plain.md", "approval"))
-        shop.query("INSERT INTO contract (id, rate) VALUES " + ",".join(f"({n + 1}, 70)" for n in range(CONTRACTS)))
+        fill(shop)
         apply_pages(place, shop.url, "job-plain.md", "money.md")
-        settings = [f"--spring.datasource.url={shop.jdbc_url}", "--spring.batch.job.enabled=false"]
-        settings += ["--spring.batch.jdbc.initialize-schema=always", "--logging.level.root=WARN"]
-        command = [*JAVA, *JVM_QUICK, "-cp", join([classes, *classpath]), "shop.Guided", *settings]
         with forwarding(place, shop.url):
-            said = run(command, env=place.environment())
+            said = run_pages(place, shop, write_pages(tmp_path), "shop.Guided")
         assert shop.query("SELECT count(*) FROM leasehold_transfer WHERE state = 'sent'") == [(2 * CONTRACTS - 2,)]
     for page in ("batch", "plain"):
         assert f"{page} [2026-06 {CONTRACTS}, 2026-07 {CONTRACTS}]" in said
@@ -58,10 +75,25 @@ def test_pages__settle_two_months_and_send_each_payout_once(place, request, tmp_
     assert len(warnings) == 4 and not any("account-" in line for line in warnings), warnings
 
 
+def test_batch_check__fails_a_month_whose_last_instant_mysql_rounds_up(place, request, tmp_path):
+    revenues = "SELECT period, count(*), SUM(revenue) FROM payout GROUP BY period ORDER BY period"
+    with shop_on("mysql", request) as shop:
+        fill(shop)
+        apply_pages(place, shop.url, "job-plain.md")
+        said = run_pages(place, shop, write_pages(tmp_path, "midnight"), "shop.BatchOnly", "--ends-at-max=true")
+        assert shop.query(revenues) == [("2026-06", CONTRACTS, 5120)]
+        assert "the payouts cover exactly the month's sales" in said.partition("failed: ")[2]
+
+        (problem,) = place.ctl_json("stuck", "--problem", "failed")
+        place.ctl(*shlex.split(problem["choices"][0]["command"])[1:])
+        assert "failed: " not in run_pages(place, shop, write_pages(tmp_path, "midnight", version=2), "shop.BatchOnly")
+        assert shop.query(revenues) == [("2026-06", CONTRACTS, 120), ("2026-07", CONTRACTS, 5000)]
+
+
 def test_pages__pass_their_rehearsals(tmp_path):
     contracts = f"INSERT INTO contract (id, rate) SELECT x, 70 FROM system_range(1, {CONTRACTS})"
     (tmp_path / "resources").mkdir()
-    (tmp_path / "resources/import.sql").write_text(contracts)  # Hibernate runs it
+    (tmp_path / "resources/import.sql").write_text(f"{contracts}\n{SALES}")  # Hibernate runs it
     url = "jdbc:h2:mem:pages;DB_CLOSE_DELAY=-1;USER=sa"
     environment = {"SPRING_DATASOURCE_URL": url, "SPRING_BATCH_JOB_ENABLED": "false", "LOGGING_LEVEL_ROOT": "OFF"}
     classes = ["LauncherTest", "SettlementTest"]

@@ -9,12 +9,18 @@ import java.io.IOException;
 import java.sql.Connection;
 import java.time.Clock;
 import java.time.Instant;
+import java.time.LocalDateTime;
+import java.time.LocalTime;
+import java.time.YearMonth;
 import java.time.ZoneOffset;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 import javax.sql.DataSource;
 import leasehold.JobPeriod;
+import leasehold.LeaseException;
 import leasehold.Leasehold;
 import leasehold.Transfer;
 import leasehold.TransferRefusedException;
@@ -48,8 +54,19 @@ class Guided {
 
     @Bean
     @StepScope
-    ItemWriter<Contract> payoutWriter(Payouts payouts, @Value("#{jobParameters['month']}") String month) {
-        return chunk -> chunk.forEach(contract -> payouts.save(new Payout(month, contract)));
+    ItemWriter<Contract> payoutWriter(Payouts payouts, Sales sales, @Value("#{jobParameters['month']}") String month,
+            @Value("${ends-at-max:false}") boolean endsAtMax) {
+        LocalDateTime start = YearMonth.parse(month).atDay(1).atStartOfDay();
+        return chunk -> {
+            List<Sale> sold = endsAtMax
+                    ? sales.findByBookedAtBetween(start, YearMonth.parse(month).atEndOfMonth().atTime(LocalTime.MAX))
+                    : sales.findByBookedAtGreaterThanEqualAndBookedAtLessThan(start, start.plusMonths(1));
+            Map<Long, Integer> revenues =
+                    sold.stream().collect(Collectors.toMap(sale -> sale.contractId, sale -> sale.amount, Integer::sum));
+            for (Contract contract : chunk) {
+                payouts.save(new Payout(month, contract, revenues.getOrDefault(contract.id, 0)));
+            }
+        };
     }
 
     @Bean
@@ -108,6 +125,19 @@ class Guided {
     }
 }
 
+/** Calls only the Batch page's job, and prints why it has failed. */
+final class BatchOnly {
+    private BatchOnly() {}
+
+    public static void main(String[] arguments) throws Exception {
+        try (var beans = SpringApplication.run(Guided.class, arguments)) {
+            beans.getBean(Launcher.class).settle();
+        } catch (LeaseException error) {
+            System.out.println("failed: " + error.getMessage());
+        }
+    }
+}
+
 /** One account is closed, and its answers about another are lost. */
 class Bank {
     final Set<String> paid = new HashSet<>();
@@ -147,20 +177,34 @@ class Payout {
     String period;
     long contractId;
     int rate;
+    Integer revenue;
 
     Payout() {}
 
-    Payout(String period, Contract contract) {
+    Payout(String period, Contract contract, int revenue) {
         this.period = period;
+        this.revenue = revenue;
         contractId = contract.id;
         rate = contract.rate;
     }
+}
+
+@Entity
+class Sale {
+    @Id long id;
+    long contractId;
+    int amount;
+    LocalDateTime bookedAt;
+}
+
+interface Sales extends JpaRepository<Sale, Long> {
+    List<Sale> findByBookedAtBetween(LocalDateTime first, LocalDateTime last);
+
+    List<Sale> findByBookedAtGreaterThanEqualAndBookedAtLessThan(LocalDateTime start, LocalDateTime end);
 }
 
 interface Contracts extends JpaRepository<Contract, Long> {
     List<Contract> findTop1000ByIdGreaterThanOrderById(long after);
 }
 
-interface Payouts extends JpaRepository<Payout, Long> {
-    long countByPeriod(String period);
-}
+interface Payouts extends JpaRepository<Payout, Long> {}
