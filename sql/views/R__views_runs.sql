@@ -162,6 +162,13 @@ CREATE OR REPLACE VIEW lease.run_problems AS
     FROM lease.period_history h, LATERAL (SELECT ARRAY(SELECT jsonb_array_elements_text(h.result -> 'doubts'))) a (doubts),
          lease.remedy_of(NULL, '{redo}', a.doubts, false) m (remedy), unnest(a.doubts[:10]) d (doubt)
    WHERE h.result ?& '{seal,doubts}' AND h.doubts_dismissed_by IS NULL),
+  unreleased AS (
+  SELECT 'owed', u.kind, u.job, u.job, u.since, NULL, NULL,
+         format('it has sealed its periods since %s, but no release has ever been called for it, so none of their money is sent: '
+                'schedule the release. If %s pays by other means, remove [transfers] from its set-up file, and apply the file',
+                substr(u.first_lease, length(u.job) + 2), u.application),
+         'leasectl jobs --kind ' || u.kind, '{see_jobs,retire}', NULL
+    FROM lease.jobs_without_release() u),
   zones AS (
   SELECT 'unknown_zone', c.kind, c.job, c.job, c.reported_at, NULL, NULL,
          'its calls are refused, and its late periods are not found, because ' || lease.lacking_zone_text(c.zone),
@@ -185,7 +192,7 @@ CREATE OR REPLACE VIEW lease.run_problems AS
          p.command COLLATE "C", p.progress, p.job COLLATE "C", p.cause COLLATE "default", r.choices, p.waits_for COLLATE "C",
          p.remedy::text[], coalesce(p.code, p.problem) COLLATE "C" AS code
     FROM (TABLE attempts UNION ALL TABLE reports UNION ALL TABLE late UNION ALL TABLE doubted UNION ALL TABLE zones
-          UNION ALL TABLE refused UNION ALL TABLE overdue) p,
+          UNION ALL TABLE unreleased UNION ALL TABLE refused UNION ALL TABLE overdue) p,
          LATERAL (SELECT lease.run_choices(p.remedy::text[], p.kind, p.lease, p.job, p.command, p.code)) r (choices);
 COMMENT ON VIEW lease.run_problems IS 'Runs that are failed, unfinished, refused or overdue, periods that are blocked, owed, doubted or changed, and jobs that are unprotected or whose zone is unknown, with advice.';
 

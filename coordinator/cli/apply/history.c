@@ -72,10 +72,13 @@ void history_note_file(struct plan *plan) {
         history_note(plan, NULL, HISTORY_LOGIN, login);
     if (forwarder != NULL)
         history_note(plan, NULL, HISTORY_FORWARDER, forwarder);
-    for (const struct setup_section *section = file->sections; section < file->sections + file->count; section++)
+    for (const struct setup_section *section = file->sections; section < file->sections + file->count; section++) {
+        if (section->type == SETUP_TRANSFERS)
+            history_note(plan, NULL, HISTORY_TRANSFERS, section->name);
         for (size_t i = 0; i < section->entry_count; i++)
             if (is_decided_table(&section->entries[i]))
                 history_note(plan, section, HISTORY_RELATED_TABLE, section->entries[i].value);
+    }
 }
 
 void history_add_steps(struct plan *plan, const struct step_type *type, const struct setup_section *section,

@@ -11,6 +11,7 @@
 #define HISTORY_FORWARDER "forwarder_login"
 #define HISTORY_RELATED_TABLE "related"
 #define HISTORY_GUARDED_TABLE "guarded"
+#define HISTORY_TRANSFERS "transfers" /* The value is a kind. lease.jobs_without_release reads these entries. */
 
 bool history_read(struct plan *plan, struct error *error) MUST_USE;
 bool history_had(const struct plan *plan, const struct setup_section *section, const char *key, const char *value);
