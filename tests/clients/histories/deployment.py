@@ -125,7 +125,7 @@ class Deployment(contextlib.ExitStack):
         self.waits.until_forwarded()
 
     def _start_host(self):
-        command = ["setpriv", "--pdeathsig", "KILL", *self._host_command(), self.bank.url]
+        command = ["setpriv", "--pdeathsig", "KILL", *self._host_command()]
         log, pipe = self.enter_context((self.folder / "host.log").open("a")), subprocess.PIPE
         host = subprocess.Popen(command, env=self.ctl.environment, stdin=pipe, stdout=pipe, stderr=log, text=True)
         self.host = self.enter_context(host)
@@ -137,8 +137,8 @@ class Deployment(contextlib.ExitStack):
         if self.client == "java":
             classes = compile_java("histories", [HERE / "HistoryHost.java"], starter() + libraries(3))
             classpath = join([classes, *starter(tree / "clients/java"), *libraries(3), HERE])
-            return [*JAVA, *JVM_QUICK, "-cp", classpath, "histories.HistoryHost", shop.jdbc_url]
+            return [*JAVA, *JVM_QUICK, "-cp", classpath, "histories.HistoryHost", shop.jdbc_url, self.bank.url]
         settings = {key.upper(): value for key, value in shop.login.items()}
         settings |= {"ENGINE": f"django.db.backends.{shop.dialect}", "NAME": shop.login["database"]}
         python = ["env", f"PYTHONPATH={tree}/clients/python/src", python_environment() / "bin/python", "-B"]
-        return [*python, HERE / "history_host.py", json.dumps(settings)]
+        return [*python, HERE / "history_host.py", json.dumps(settings), self.bank.url]

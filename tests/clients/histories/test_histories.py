@@ -2,7 +2,6 @@
 """No order of events pays a payee twice, or after a stop. README.md says how to run one history alone."""
 
 import os
-import random
 import secrets
 
 import pytest
@@ -16,15 +15,6 @@ from search import Search
 STACKS = ["python on postgresql", "java on mysql", "python on mysql", "java on postgresql"]
 EXAMPLE = "python on postgresql: plain release backup cancel restore work"
 SHORT_ENOUGH = 3
-
-
-@pytest.fixture
-def seeded(request):
-    if "LEASE_TEST_HISTORY" in os.environ:
-        pytest.skip("LEASE_TEST_HISTORY asks for one history alone")
-    seed = os.environ.get("LEASE_TEST_SEED", "1")
-    print(f"LEASE_TEST_SEED={seed}")
-    return random.Random(f"{seed} {request.node.name}")
 
 
 @pytest.fixture

@@ -1,59 +1,16 @@
 # ctest: LABEL clients,slow TIMEOUT 1800 TAKES 200
 """docs/jobs/corrections.md: its code, in each example, pays the three months of its table."""
 
-import datetime
-import re
 import shlex
-import textwrap
 
 import pytest
 
-from django_example import edit
+from corrections_page import block, differences_query, follow, month_before
 from example_approver import Approver
 from example_database import OWNER
 from example_shops import SERVERS, add_sellers, copied_shop, sell
-from pages import snippet
 
-JAVA_IMPORTS = "java.math java.time java.util org.springframework.data.domain org.springframework.data.jpa.repository"
 WHO = ("--actor", "ann", "--reason", "a test")
-
-
-def block(name):
-    return snippet("corrections.md", name)
-
-
-def rewrite(path, pattern, new):
-    text, count = re.subn(pattern, lambda _: new, path.read_text(encoding="utf-8"), count=1, flags=re.S)
-    assert count, f"{path} has no {pattern}"
-    path.write_text(text, encoding="utf-8")
-
-
-def follow_in_django(shop):
-    models, jobs = shop.source / "shop/models.py", shop.source / "shop/jobs.py"
-    rewrite(models, r"(?<=what the seller gets\n)", textwrap.indent(block("django-fields"), "    "))
-    rewrite(models, r"\Z", block("django-model"))
-    rewrite(jobs, r"def pay.*?DONE\n", block("django-job"))
-    rewrite(jobs, r"watch=[^\n]*", "watch=inputs,")
-    edit(jobs, "check=covers_all_sales", "check=covers_all_inputs")
-    shop.migrate = lambda: [shop.manage(command, login=OWNER) for command in ("makemigrations", "migrate")]
-
-
-def follow_in_spring(shop):
-    code = shop.source / "src/main/java/shop"
-    (code / "Correction.java").write_text((code / "Sale.java").read_text().replace("Sale", "Correction"))
-    rewrite(code / "Payout.java", r"(?=}\n\Z)", block("spring-payout"))
-    rewrite(code / "Sellers.java", r"(?=}\n\Z)", block("spring-queries"))
-    rewrite(code / "Sellers.java", r"(?=import)", "".join(f"import {name}.*;" for name in JAVA_IMPORTS.split()))
-    rewrite(code / "Royalties.java", r"watch =.*?(?=output =)", block("spring-watch"))
-    rewrite(code / "Royalties.java", r"job.inChunks.*?(?=job.check)", block("spring-loop"))
-    for schema in (shop.source / "schema").iterdir():
-        sale = re.search(r"CREATE TABLE sale \((.*?;)", schema.read_text(), re.S)[1]
-        columns = ", ".join(f"ADD {name} decimal(15, 2) NOT NULL DEFAULT 0" for name in ("adjustment", "carried"))
-        rewrite(schema, r"\Z", f"CREATE TABLE correction (reason text, {sale}\nALTER TABLE payout {columns};\n")
-
-
-def month_before(month):
-    return f"{datetime.date.fromisoformat(f'{month}-01') - datetime.timedelta(days=1):%Y-%m}"
 
 
 @pytest.mark.parametrize("server", ["postgresql", "mysql"])
@@ -76,8 +33,9 @@ def test_page__pays_corrections_and_carries_small_and_negative_balances(own_plac
     with copied_shop(own_place, framework, SERVERS[server]) as shop:
         months = [month_before(month_before(shop.month)), month_before(shop.month), shop.month]
         shop.month, approver = months[0], Approver(shop)
-        (follow_in_django if framework == "django" else follow_in_spring)(shop)
-        edit(shop.source / "leasehold.ini", "leave_open = ", "leave_open = correction, ")
+        follow(framework, shop.source)
+        if framework == "django":
+            shop.migrate = lambda: [shop.manage(command, login=OWNER) for command in ("makemigrations", "migrate")]
         shop.set_up()
         add_sellers(shop, 503)
         for month, (share, correction, _, _) in zip(months, table, strict=True):
@@ -104,6 +62,11 @@ def test_page__pays_corrections_and_carries_small_and_negative_balances(own_plac
         correction, redo = problem["choices"]
         assert problem["subject"].endswith(months[2]) and "read from sale have changed" in problem["detail"]
         assert "correction" in correction["condition"] and "start-over" in redo["command"]
+        differences = differences_query(framework, server, months[2])
+        assert [row[:3] for row in shop.database.admin.query(differences)] == [(503, 2500, months[2])]
+        shop.database.admin.query(block("book") + differences)
+        shop.database.admin.query("UPDATE seller SET rate = 0.6")
+        assert not shop.database.admin.query(differences)
         own_place.ctl(*shlex.split(correction["command"])[1:])
         assert late_changes() == []
 

@@ -1,0 +1,122 @@
+"""A deployment whose application is an example, with the code of corrections.md and the examples' bank."""
+
+import datetime
+import json
+import re
+import shutil
+import sys
+from decimal import Decimal
+
+import corrections_page
+import release
+from applications import python_environment
+from deployment import HERE, Deployment
+from django_example import edit
+from example_shop import request
+from java_client import JAVA
+from kafka import JVM_QUICK
+from leasectl import YES
+from processes import Child, free_port
+from shops import mysql_shop, postgresql_shop
+from spring_builds import OPTIONAL, compile_java, join, libraries, starter
+from waiting import eventually
+
+UNUSED_CLASSES = ("FileCleanup", "PayoutController", "SellerController", "Security")
+TIMER_INTERVAL = datetime.timedelta(minutes=10)
+
+
+class ShopDeployment(Deployment):
+    """Its worker always runs. The job and the release run only in `fire_timer`."""
+
+    def __init__(self, servers, folder, app, client):
+        super().__init__(servers, folder, app, client, bank=None)
+        self.framework = "django" if client == "python" else "spring"
+        self.scheme = "mysql" if app.is_mysql else "postgresql"
+        self.source = folder / self.framework
+        self.job_file = self.source / ("shop/jobs.py" if client == "python" else "src/main/java/shop/Royalties.java")
+        self.now = None
+        self.version = 1
+
+    def open_shop(self, first_month):
+        self.first_month = first_month
+        shutil.copytree(release.ROOT / "examples" / self.framework, self.source)
+        corrections_page.follow(self.framework, self.source)
+        self._start_bank()
+        setup_file = self.folder / "leasehold.ini"
+        setup_file.write_text("[application]\nname = shop\n[transfers]\n")
+        self._install()
+        self._migrate()
+        setup_file.write_text(re.sub(r"login = .*\n", "", (self.source / "leasehold.ini").read_text()))
+        self.ctl("apply", setup_file).check(YES)
+        self._start_forwarder()
+        if self.framework == "django":
+            self.call("start_worker")
+        else:
+            self._start_host()
+
+    def deploy(self):
+        """The new version's watched query has one more condition, which is always true."""
+        edit(self.job_file, *self._rewording())
+        self.version += 1
+        self._replace_job(r"version ?= ?\d+", f"version={self.version}")
+
+    def fire_timer(self):
+        """Returns the error of a call that was refused."""
+        self.now += TIMER_INTERVAL
+        refusal = self.call("timer", self.now.isoformat())
+        self.waits.skip_delays()
+        self.waits.until_rest(has_workers=lambda: True)
+        return refusal
+
+    def read_statement(self):
+        return json.loads(request("GET", f"{self.bank_url}/transfers")[1], parse_float=Decimal)
+
+    def book_differences(self, month):
+        """The server's clock is not that of the search, so the query gets the time as a constant."""
+        query = corrections_page.differences_query(self.framework, self.scheme, month)
+        query = re.sub(r"now\(\)|UTC_TIMESTAMP\(\)", f"TIMESTAMP '{self.now:%F %T}'", query)
+        self.app.query(corrections_page.block("book") + query)
+        assert not self.app.query(query), "a second run would book more"
+
+    def _rewording(self):
+        if self.framework == "django":
+            return "Sale.objects", f"Sale.objects.exclude(id=-{self.version})"
+        return " GROUP BY seller_id", f" AND id <> -{self.version} GROUP BY seller_id"
+
+    def _replace_job(self, pattern, new):
+        corrections_page.rewrite(self.job_file, pattern, new)
+        self.host.kill()
+        self.host.wait()
+        self.waits.expire_grants()
+        self._start_host()
+        if self.framework == "django":
+            self.call("start_worker")
+
+    def _start_bank(self):
+        port = free_port()
+        self.bank_url = f"http://127.0.0.1:{port}"
+        bank = Child("bank", [sys.executable, release.ROOT / "examples/bank.py", port], self.folder / "bank.log")
+        self.callback(bank.start().stop)
+        eventually(lambda: request("GET", f"{self.bank_url}/transfers")[0], 60, "the bank listens")
+
+    def _migrate(self):
+        if self.framework == "django":
+            self._start_host()
+            self.call("migrate")
+            return
+        edit(self.job_file.with_name("Seller.java"), "@StoredFile", "// @StoredFile")
+        for statement in (self.source / f"schema/{self.scheme}.sql").read_text().split(";\n")[:-1]:
+            self.app.query(statement)
+
+    def _host_command(self):
+        env = ["env", f"SHOP_FIRST_MONTH={self.first_month}", f"SHOP_BANK_URL={self.bank_url}", "no_proxy=127.0.0.1"]
+        if self.framework == "django":
+            env += [f"PYTHONPATH={release.ROOT}/clients/python/src:{self.source}", f"SHOP_DATABASE={self.app.url}"]
+            env += ["DJANGO_SETTINGS_MODULE=config.settings"]
+            return [*env, python_environment() / "bin/python", "-B", HERE / "shop_host.py"]
+        sources = [path for path in sorted(self.job_file.parent.iterdir()) if path.stem not in UNUSED_CLASSES]
+        classpath = starter() + [jar for jar in libraries(3) if not OPTIONAL.search(jar.name)]
+        classes = compile_java("shop", [*sources, HERE / "ShopHost.java"], classpath)
+        url = (mysql_shop if self.app.is_mysql else postgresql_shop)(self.app.database).jdbc_url
+        settings = [f"--spring.datasource.url={url}", "--shop.cron=-"]
+        return [*env, *JAVA, *JVM_QUICK, "-cp", join([classes, *classpath, HERE]), "shop.ShopHost", *settings]
