@@ -183,7 +183,8 @@ struct command {
     int more;               /* start: 0 or 1, its default filled in; -1 for other commands */
     int require_guarded;    /* start: 0 or 1; -1 if absent */
     int retry;              /* fail: likewise */
-    int again;              /* start, request: 0 or 1; -1 if absent */
+    const char *seen;       /* dismiss: what the operator was shown */
+    int again;              /* start, request, report: 0 or 1; -1 if absent */
     int bundles;            /* claim: likewise */
     int verbatim;           /* bulk request: likewise */
     int recurring, afresh;  /* start: likewise */

@@ -91,7 +91,7 @@ void command_say_nothing(struct command *command) {
     command->count = command->credit_total = command->delay_ms = command->park_ms = command->cut_from_bytes = COMMAND_ABSENT;
     command->refresh = COMMAND_ABSENT;
     command->wait_ms = command->min_hold_ms = command->expect_every_ms = COMMAND_ABSENT;
-    command->step = command->why = command->resolution = command->edit_id = NULL;
+    command->step = command->why = command->resolution = command->edit_id = command->seen = NULL;
     command->old = NULL;
     command->more = command->require_guarded = command->retry = command->again = command->bundles = -1;
     command->recurring = command->afresh = command->rolled_back = command->committing = -1;

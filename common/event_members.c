@@ -488,7 +488,9 @@ static const struct member retry_members[] = {
     TRANSFER,
 };
 #define CAUSE {"cause", read_cause, false, AT(resolution), 0, 0}
-static const struct member dismiss_members[] = {ACTION, {"what", read_id, false, AT(code), 0, 0}, CAUSE};
+static const struct member dismiss_members[] = {
+    ACTION, {"what", read_id, false, AT(code), 0, 0}, {"seen", read_id, false, AT(seen), 0, 0}, CAUSE,
+};
 static const struct member close_members[] = {RESTART, {"close", read_closing, false, AT(code), 0, 0}, CAUSE};
 static const struct member report_members[] = {
     HOLDER,
@@ -504,6 +506,7 @@ static const struct member report_members[] = {
     {"highest_fence", read_integer, false, AT(calendar.highest_fence), 0, LEASE_FENCE_MAX},
     {"place", read_database, false, AT(calendar.place), 0, 0},
     {"approve_ms", read_integer, false, AT(calendar.approve_ms), 0, LEASE_EXPECT_MS_MAX},
+    AGAIN,
 };
 static const struct member announce_members[] = {
     {"place", read_place, true, AT(outbox.place), 0, 0},

@@ -710,6 +710,16 @@ CREATE TABLE lease.pending_rerun (
   CONSTRAINT pending_rerun_pkey PRIMARY KEY (lease, kind)
 );
 
+-- The changes and doubts that operators have dismissed. The rows outlast a redo.
+CREATE TABLE lease.period_answer (
+  kind text COLLATE "C" NOT NULL,
+  lease text COLLATE "C" NOT NULL,
+  cause_digest text COLLATE "C" NOT NULL,
+  actor text NOT NULL,
+  is_correction boolean NOT NULL,   -- whether the dismissal says that a later period makes up the difference
+  CONSTRAINT period_answer_pkey PRIMARY KEY (lease, kind, cause_digest)
+);
+
 -- The latest attempts at each period, and operators' actions on it.
 CREATE TABLE lease.period_attempt (
   kind text COLLATE "C" NOT NULL,
@@ -762,6 +772,7 @@ CREATE TABLE lease.period_report (
   cause text,
   other_causes text[] NOT NULL DEFAULT '{}'::text[],
   late_at timestamp with time zone,
+  reported_at timestamp with time zone,   -- when its latest cause arrived
   CONSTRAINT period_report_pkey PRIMARY KEY (lease, kind),
   CONSTRAINT report_has_known_code CHECK (code = ANY (ARRAY['waiting'::text, 'foreign'::text, 'blocked'::text, 'changed'::text, 'left'::text, 'unprotected'::text, 'unprepared'::text]))
 );
@@ -1176,7 +1187,8 @@ CREATE TYPE lease.input AS (
   serials bigint[],
   serial bigint,
   known text[],
-  transfer text
+  transfer text,
+  seen text
 );
 
 CREATE TYPE lease.named_link AS (

@@ -145,6 +145,7 @@ static void put_data(struct buf *json, const struct command *command) {
     json_text_put_string(json, "verdict", command->resolution);
     json_text_put_string(json, "transfer", command->transfer);
     json_text_put_string(json, "edit_id", command->edit_id);
+    json_text_put_string(json, "seen", command->seen);
     put_number(json, "park_ms", command->park_ms);
 }
 

@@ -98,8 +98,9 @@ CREATE OR REPLACE VIEW lease.run_problems AS
            WHEN 'waiting' THEN concat('at the job''s last call, ', coalesce(f.cause, 'it was not ready'),
                                       ': a later call settles it, once that no longer holds')
            ELSE concat('it was not ready', ' (' || f.cause || ')', ', and a later period has finished. Call the job for this period by hand') END,
-         format(CASE r.code WHEN 'changed' THEN 'leasectl ' || CASE WHEN 'redo' = ANY (m.remedy) THEN 'start-over' ELSE 'dismiss' END
-                                                || ' %s --actor NAME --reason TEXT'
+         format(CASE r.code WHEN 'changed' THEN 'leasectl ' || CASE WHEN 'redo' = ANY (m.remedy) THEN 'start-over %s'
+                                                                   ELSE 'dismiss %s --seen ' || lease.seen_token(r.kind, r.lease, NULL) END
+                                                || ' --actor NAME --reason TEXT'
                             WHEN 'blocked' THEN 'leasectl timeline %s'
                             WHEN 'unprepared' THEN 'leasectl apply --help'
                             WHEN 'unprotected' THEN 'leasectl dismiss %s --actor NAME --reason TEXT'
@@ -121,7 +122,10 @@ CREATE OR REPLACE VIEW lease.run_problems AS
          CASE r.code WHEN 'changed' THEN '{settled_later,redo}' WHEN 'foreign' THEN '{rows_have_paid,delete_rows}'
                      WHEN 'blocked' THEN '{see_history}' WHEN 'unprotected' THEN '{hide}' WHEN 'unprepared' THEN '{set_up,retire}'
                      ELSE '{follow,paid_elsewhere,abandon}' END::text[],
-         r.other_causes || r.cause || h.doubts, c.after IS NOT NULL) m (remedy)
+         r.other_causes || r.cause || h.doubts
+           || ARRAY(SELECT jsonb_array_elements_text(e.result -> 'doubts') FROM lease.period_history e
+                     WHERE f.code = 'payouts_edited' AND e.lease = c.after || substr(r.lease, length(r.job) + 1) AND e.kind = r.kind),
+         c.after IS NOT NULL) m (remedy)
    WHERE r.code <> 'waiting'
       OR coalesce(r.late_at <= statement_timestamp(), o.is_late, r.since < statement_timestamp() - interval '12 hours')
          -- A follower is not late while its earlier job works on the period or is listed for a failed attempt at it,
@@ -155,7 +159,9 @@ CREATE OR REPLACE VIEW lease.run_problems AS
   SELECT 'doubted', h.kind, h.lease, h.job, h.changed_at, NULL, NULL,
          'it has finished, but no money is released, because ' || lease.without_finding(d.doubt),
          'leasectl jobs ' || lease.shell_word(h.kind || '/' || h.job),
-         CASE WHEN lease.finding_in(d.doubt) IN ('redo_overpays', 'redo_pays_carried')
+         CASE WHEN lease.finding_in(d.doubt) IN ('redo_pays_carried', 'redo_pays_corrected')
+                THEN CASE WHEN m.remedy = '{}' THEN '{differences_booked}' ELSE '{input_restored,differences_booked}' END
+              WHEN lease.finding_in(d.doubt) = 'redo_overpays'
                 THEN CASE WHEN m.remedy = '{}' THEN '{other_money}' ELSE '{same_money,other_money}' END
               WHEN m.remedy = '{}' THEN '{writes_confirmed}'
               ELSE '{amounts_right,redo}' END, lease.finding_in(d.doubt)

@@ -13,7 +13,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 NOTICE = "Written by tools/findings/generate.py from findings/. Do not edit."
 GROUPS = {"problems": "Problems", "jobs": "Jobs", "money": "Money", "files": "Files", "checks": "Checks"}
 # In the order in which lease.run_choices passes them.
-COMMAND_HOLES = ("run", "job", "safe_command", "who", "earlier_run", "despite", "finding")
+COMMAND_HOLES = ("run", "job", "safe_command", "who", "earlier_run", "despite", "finding", "doubts")
 Entry = dict[str, Any]
 
 
@@ -149,7 +149,16 @@ def describe_choice(name: str) -> str:
     holes = dict(
         zip(
             COMMAND_HOLES,
-            ("RUN", "JOB", "", "--actor NAME --reason TEXT", "EARLIER_RUN", " [--despite JOBS]", " --finding CODE"),
+            (
+                "RUN",
+                "JOB",
+                "",
+                "--actor NAME --reason TEXT",
+                "EARLIER_RUN",
+                " [--despite JOBS]",
+                " --finding CODE [--seen TOKEN]",
+                " --doubts --seen TOKEN",
+            ),
             strict=True,
         )
     )

@@ -33,6 +33,9 @@ STORED = {
     "unsendable": "a fault",
     "marks_lost": "a report",
     "transfers": {"count": 2},
+    "output_use": "watched",
+    "older_version": "a report",
+    "late": {"changes": {"late_rows": "a report"}, "answers": {}, "corrected": True, "holds": True, "former": {}},
 }
 
 

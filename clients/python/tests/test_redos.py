@@ -1,5 +1,6 @@
 """Every row of redos.txt. tests/clients/money/test_seals_on_servers.py runs them on the servers."""
 
+import json
 import re
 
 import pytest
@@ -11,7 +12,6 @@ from leasehold._reason import Reason
 from rule_tables import rows
 
 JULY = "2026-07"
-AMOUNTS = {"minimum": "CASE WHEN SUM(amount) < 100 THEN 0 ELSE SUM(amount) END", "plain": "amount"}
 REDOS, CARRIED, MARKS = rows("redos", 4), rows("redos", 5), rows("redos", 2)
 
 
@@ -69,16 +69,23 @@ def test_redo(payroll, row):
 
 @pytest.mark.parametrize("row", CARRIED, ids=" | ".join)
 def test_carried_amount(payroll, row):
-    seal, june, july, is_july_redone, doubt = row
+    def seal(earnings, period):
+        """The kit's jobs do not see their tables, so the row's fact takes the place of what the job has stored."""
+        payroll.seal(earnings, period=period)
+        plan = json.dumps(payroll.record(f"pay/{period}")[1] | {"output_use": use})
+        update = "UPDATE leasehold_test_job SET last_position = %s WHERE part = '' AND run = %s"
+        payroll.query(update, plan, payroll.stored(f"{KIND}/pay/{period}"))
+
+    use, june, july, before, doubt = row
     for period, earnings in ((JUNE, june), (JULY, july)):
-        payroll.seal(earnings, AMOUNTS[seal], period=period)
-        payroll.client.release("send", period, after="pay", to="transfers", approved=lambda _: True)
+        seal(earnings, period)
+        payroll.client.release("send", period, after="pay", to="transfers", approved=lambda _: "paid" in before)
     payroll.send(send_by_name)
     payroll.start_over()
-    if is_july_redone == "yes":
-        mark = "UPDATE leasehold_test_job SET state = 'mixed', last_position = NULL WHERE part = '' AND run = %s"
+    if "redone" in before:
+        mark = "UPDATE leasehold_test_job SET state = 'mixed' WHERE part = '' AND run = %s"
         payroll.query(mark, payroll.stored(f"{KIND}/pay/{JULY}"))
-    payroll.seal("ann 120", AMOUNTS[seal])
+    payroll.seal("ann 120")
     release_despite(payroll, doubt)
     assert payroll.send() == "ann=120"
 

@@ -115,7 +115,8 @@ def test_late_row__is_reported_once_but_a_change_of_current_rows_is_not(payroll,
         payroll.query("UPDATE advance SET amount = amount + 1")
         if day == 3:
             payroll.query("INSERT INTO statement VALUES (%s, 1)", JUNE)
-    assert payroll.kit.report(KIND, RUN) == "the rows that it read from statement have changed since [late_rows]"
+    (report,) = payroll.kit.report(KIND, RUN).splitlines()
+    assert report.startswith("the rows that it read from statement have changed since (noticed at 20")
     assert caplog.text.count("[late_rows]") == 1
 
 

@@ -154,24 +154,35 @@ bool app_job_find_followers(struct app_db *db, const char *run, app_job_fn *on_j
 }
 
 struct later {
-    const char *run;
+    const char *run, *start;
     size_t prefix_size; /* of KIND/JOB/ */
     app_period_fn *on_period;
     void *context;
 };
 
+static bool is_later(const struct later *later, const struct app_row *row) {
+    struct document *plan = NULL;
+    struct error unread; /* A plan that is no JSON has no start. */
+    const char *start = NULL;
+    if (later->start[0] != '\0' && document_parse(row->values[1], row->sizes[1], &plan, &unread))
+        start = document_text(plan, "start");
+    int order = start != NULL ? strcmp(start, later->start) : strcmp(row->values[0], later->run);
+    document_free(plan);
+    return order > 0;
+}
+
 static void keep_later(void *context, const struct app_row *row) {
     const struct later *later = context;
-    if (strncmp(row->values[0], later->run, later->prefix_size) == 0)
+    if (strncmp(row->values[0], later->run, later->prefix_size) == 0 && is_later(later, row))
         later->on_period(later->context, row->values[0] + later->prefix_size);
 }
 
-bool app_job_find_later(struct app_db *db, const char *run, app_period_fn *on_period, void *context,
+bool app_job_find_later(struct app_db *db, const char *run, const char *start, app_period_fn *on_period, void *context,
                         struct error *error) {
     const char *period = strchr(strchr(run, '/') + 1, '/');
     if (period == NULL)
         return true;
-    struct later later = {run, (size_t)(period + 1 - run), on_period, context};
+    struct later later = {run, start, (size_t)(period + 1 - run), on_period, context};
     struct buf pattern = BUF_INIT;
     append_literally(&pattern, run, later.prefix_size);
     buf_append_byte(&pattern, '%');

@@ -30,9 +30,10 @@ typedef void app_job_fn(void *context, const char *job);
 bool app_job_find_followers(struct app_db *db, const char *run, app_job_fn *on_job, void *context, struct error *error)
     MUST_USE;
 
-/* Gives `on_period` the name of each later period of the same job that has output, in order. */
+/* Gives `on_period` the name of each later period of the same job that has output. `start` is that of the run's plan.
+ * Where a start is unknown, the names decide the order. */
 typedef void app_period_fn(void *context, const char *period);
-bool app_job_find_later(struct app_db *db, const char *run, app_period_fn *on_period, void *context,
+bool app_job_find_later(struct app_db *db, const char *run, const char *start, app_period_fn *on_period, void *context,
                         struct error *error) MUST_USE;
 
 /* Fails with the code has_output if a fenced table has a row with one of `fences`, which are digits and commas. */

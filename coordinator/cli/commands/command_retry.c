@@ -165,10 +165,17 @@ static enum cli_exit run_filter(struct cli *cli, const struct action *action) {
     return code;
 }
 
+static bool compose_seen(struct compose *compose, const struct arguments *arguments, struct error *error) {
+    const char *seen = arguments_text(arguments, "seen");
+    return seen == NULL || document_set_text(compose->data, "seen", seen) ||
+           error_set(error, ERROR_REJECT, "usage", "--seen must be the token that 'leasectl stuck' prints");
+}
+
 static bool compose_one(struct compose *compose, const struct arguments *arguments, const void *context,
                         struct error *error) {
     const struct action *action = context;
     return word_compose_who(compose, arguments, NULL, error) &&
+           (action->command != LEASE_COMMAND_DISMISS || compose_seen(compose, arguments, error)) &&
            (action->flag == NULL || !arguments_has(arguments, action->flag) ||
             document_set_json(compose->data, action->member, action->value, error));
 }
@@ -216,7 +223,7 @@ static bool compose_finding(struct compose *compose, const struct arguments *arg
     const char *code = context;
     if (finding_type_find(code) == NULL || !document_set_text(compose->data, "what", code))
         return error_set(error, ERROR_REJECT, "usage", "--finding must be a code that 'leasectl stuck' shows");
-    return word_compose_who(compose, arguments, NULL, error);
+    return word_compose_who(compose, arguments, NULL, error) && compose_seen(compose, arguments, error);
 }
 
 static enum cli_exit dismiss_finding(struct cli *cli, const char *code) {
@@ -228,6 +235,8 @@ static enum cli_exit dismiss_finding(struct cli *cli, const char *code) {
 }
 
 static enum cli_exit run_dismiss(struct cli *cli) {
+    if (arguments_has(&cli->arguments, "seen") && cli->arguments.word_count == 0)
+        return cli_fail(cli, CLI_USAGE, "give KIND/NAME", "--seen is for one period or transfer");
     if (arguments_has(&cli->arguments, "finding"))
         return dismiss_finding(cli, arguments_text(&cli->arguments, "finding"));
     return run(cli, &(struct action){LEASE_COMMAND_DISMISS,
@@ -309,6 +318,7 @@ const struct cli_command command_dismiss = {
             OPTIONS,
             {"doubts", 0, NULL, "confirm that a sealed period's amounts are right, so that it can be released"},
             {"finding", 0, "CODE", "dismiss only this finding of a period, and keep its others listed"},
+            {"seen", 0, "TOKEN", "fail if more has changed since 'leasectl stuck' printed this token"},
             {0}},
     .words_most = 1,
     .run = run_dismiss,

@@ -264,7 +264,10 @@ static bool is_answer(const struct send *send, const struct document *value) {
 static void explain_out_of_step(const struct send *send, const char *state) {
     const char *finding = send->compose.data != NULL ? document_text(send->compose.data, "what") : NULL;
     struct cli *cli = send->cli;
-    if (finding != NULL && strcmp(finding, "doubts") != 0)
+    if (send->compose.data != NULL && document_has(send->compose.data, "seen"))
+        cli_note(cli, "nothing was dismissed: it has changed, or was answered, since you read it. Read 'leasectl stuck' again. If you have "
+                      "booked corrections for it, book its differences once more, because a redo or another change can outdate them");
+    else if (finding != NULL && strcmp(finding, "doubts") != 0)
         cli_note(cli, "nothing was changed: the period is not listed for %s; see 'leasectl stuck'", finding);
     else if (state != NULL && strcmp(state, "held") == 0)
         cli_note(cli, "nothing was changed: the work is unfenced, so no fence can stop it; see 'leasectl cases'");

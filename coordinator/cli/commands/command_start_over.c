@@ -2,6 +2,7 @@
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/appdb/app_reports.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/commands/redo_facts.h"
 #include "coordinator/cli/listing.h"
 #include "coordinator/cli/messages/exchange.h"
 #include "coordinator/cli/messages/word.h"
@@ -310,6 +311,10 @@ static enum cli_exit take_steps(struct restart *restart) {
                         is(restart->outcome, "busy") ? "a transaction of its last holder is open"
                                                      : "it was started or changed meanwhile",
                         restart->outcome);
+    struct app_db *job_db = restart->record.has_table ? record_db(restart) : NULL;
+    struct redo_facts facts = {0};
+    if (!redo_facts_record(cli, job_db, restart->run, &facts, &error))
+        return fail_in_application(restart, &error, halfway);
     /* A follower records its plan before it looks at this period, so one that began since the first check is found now.
      */
     if (!(restart->job_discards ? mark_record : clear_record)(restart, &error) || !check_followers(restart, &error))
@@ -323,36 +328,8 @@ static enum cli_exit take_steps(struct restart *restart) {
                         "another operator is starting %s over, or has done so (%s)", restart->run, restart->outcome);
     cli_note(cli, "%s was started over; its next start %s", restart->run,
              restart->job_discards ? "discards its output and begins anew" : "begins from nothing");
+    redo_facts_tell(cli, job_db, restart->run, &facts);
     return CLI_YES;
-}
-
-struct later_periods {
-    struct buf names; /* the first of them, each after a comma and a space */
-    size_t count;
-};
-
-enum { LATER_NAMED_MAX = 12 };
-
-static void note_later(void *context, const char *period) {
-    struct later_periods *later = context;
-    if (++later->count <= LATER_NAMED_MAX)
-        buf_appendf(&later->names, ", %s", period);
-}
-
-/* The run has been started over, so a failure only warns. */
-static void tell_later_periods(struct restart *restart) {
-    struct later_periods later = {.names = BUF_INIT};
-    struct error error;
-    if (!app_job_find_later(record_db(restart), restart->run, note_later, &later, &error))
-        cli_note(restart->cli, "cannot list the later periods, which may have built on it: %s", error.message);
-    else if (later.count > 0)
-        cli_note(restart->cli,
-                 "%zu later period%s may have built on its old output: %s%s. If the job carries amounts forward, start "
-                 "each of them over too, or they keep the old amounts. No redo takes money back: a carried amount that "
-                 "they have paid leaves twice if this period now pays it too",
-                 later.count, later.count == 1 ? "" : "s", buf_text(&later.names) + strlen(", "),
-                 later.count > LATER_NAMED_MAX ? " and more" : "");
-    buf_release(&later.names);
 }
 
 static enum cli_exit run(struct cli *cli) {
@@ -381,8 +358,6 @@ static enum cli_exit run(struct cli *cli) {
         restart.known[START_OVER_JOB] != NULL && restart.record.has_table && restart.record.row_count == 0;
     if (code == CLI_YES)
         code = take_steps(&restart);
-    if (code == CLI_YES && restart.record.has_table)
-        tell_later_periods(&restart);
     if (code == CLI_YES && lacks_record && restart.output_db == NULL)
         cli_note(cli, "this database had no record of the period, as after a restore. If the job writes to another "
                       "one, it will not redo the period until you repeat this command with --output-database");

@@ -20,7 +20,7 @@ CREATE INDEX sale_seller ON sale (seller_id, booked_at);
 
 CREATE TABLE payout (
     id        bigint AUTO_INCREMENT PRIMARY KEY,
-    period    varchar(7) NOT NULL,
+    period    varchar(10) NOT NULL,
     seller_id bigint NOT NULL,
     revenue   decimal(15, 2) NOT NULL,
     amount    decimal(15, 2) NOT NULL,

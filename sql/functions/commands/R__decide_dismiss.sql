@@ -6,9 +6,12 @@ SET LOCAL ROLE lease_owner;
 CREATE OR REPLACE FUNCTION lease.decide_dismiss(l lease.lease, c lease.input, k lease.kind, p_outcome text, p_at timestamptz)
 RETURNS lease.decision LANGUAGE plpgsql AS $$
 DECLARE
-  has_report boolean := lease.forget_refusal(l);
+  has_report boolean;
   r lease.result;
 BEGIN
+  PERFORM lease.note_answers(c, x.other_causes || x.cause) FROM lease.period_report x
+    WHERE x.lease = l.lease AND x.kind = l.kind AND x.code = 'changed';
+  has_report := lease.forget_refusal(l);
   IF k.mode = 'run' THEN
     DELETE FROM lease.application_fault f WHERE f.subject = l.kind || '/' || l.lease AND f.problem = 'name_taken';
     has_report := has_report OR FOUND;
@@ -41,10 +44,15 @@ CREATE OR REPLACE FUNCTION lease.decide_doubts(l lease.lease, c lease.input) RET
 LANGUAGE plpgsql AS $$
 DECLARE
   r lease.result := lease.unapplied(l, c, 'out_of_step');
+  v_doubts jsonb;
 BEGIN
   UPDATE lease.period_history h SET doubts_dismissed_by = coalesce(c.holder, c.source)
-   WHERE h.lease = l.lease AND h.kind = l.kind AND h.state = 'finished' AND l.state IN ('finished', 'absent');
+   WHERE h.lease = l.lease AND h.kind = l.kind AND h.state = 'finished' AND l.state IN ('finished', 'absent')
+  RETURNING h.result -> 'doubts' INTO v_doubts;
   IF FOUND THEN
+    PERFORM lease.note_answers(c, ARRAY(SELECT d FROM jsonb_array_elements_text(v_doubts) d WHERE lease.finding_in(d) = 'redo_pays_carried'));
+    PERFORM lease.note_answers(c, ARRAY[x.cause]) FROM lease.period_report x
+      WHERE x.lease = l.lease AND x.kind = l.kind AND lease.finding_in(x.cause) = 'redo_in_doubt';
     r.outcome := 'dismissed';
     r.payload := lease.operator_of(c);
   END IF;
@@ -73,6 +81,7 @@ BEGIN
     UPDATE lease.period_report x SET cause = v_kept[cardinality(v_kept)], other_causes = trim_array(v_kept, 1)
      WHERE x.lease = l.lease AND x.kind = l.kind;
   END IF;
+  PERFORM lease.note_answers(c, ARRAY(SELECT unnest(v_causes) EXCEPT SELECT unnest(v_kept)));
   r.outcome := 'dismissed';
   r.payload := lease.operator_of(c);
   RETURN (l, r);

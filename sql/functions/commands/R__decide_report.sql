@@ -9,6 +9,9 @@ DECLARE
   v_calendar lease.calendar := json_populate_record(NULL::lease.calendar, c.payload::json);
   l constant lease.lease := (SELECT x FROM lease.lease x WHERE x.kind = c.kind AND x.lease = c.subject);
   r lease.result := lease.unapplied(l, c, 'reported');
+  v_finding constant text := lease.finding_in(c.why);
+  v_dismissed_by text;
+  v_doubts_dismissed_by text;
 BEGIN
   IF c.code = 'deleter' AND k.mode = 'pool' THEN
     INSERT INTO lease.deleter VALUES (c.kind, c.why, p_at) ON CONFLICT (kind) DO UPDATE SET cause = c.why, started_at = p_at;
@@ -59,14 +62,27 @@ BEGIN
     DELETE FROM lease.period_report x
      WHERE x.kind = c.kind AND x.job = v_calendar.job AND x.code IN ('waiting', 'foreign', 'blocked') AND x.lease <> c.subject;
   END IF;
-  IF c.code IN ('blocked', 'changed', 'unprotected') OR c.code IS NOT NULL AND coalesce(l.state, 'free') = 'free' THEN
+  IF c.code = 'waiting' AND v_finding = 'payouts_edited' THEN   -- No approval can end this wait.
+    c.code := 'blocked';
+  END IF;
+  IF c.code = 'changed' AND c.again THEN
+    v_dismissed_by := lease.find_answer(c);
+    IF v_dismissed_by IS NULL AND coalesce(l.state, 'finished') = 'finished'
+       AND NOT EXISTS (SELECT FROM lease.period_report x WHERE x.lease = c.subject AND x.kind = c.kind AND c.why = ANY (x.other_causes || x.cause)) THEN
+      PERFORM lease.note_report(c, v_calendar.job, l.state, p_at);
+    END IF;
+  ELSIF c.code IN ('blocked', 'changed', 'unprotected') OR c.code IS NOT NULL AND coalesce(l.state, 'free') = 'free' THEN
     PERFORM lease.note_report(c, v_calendar.job, l.state, p_at);
   ELSIF c.code IS NULL THEN
     DELETE FROM lease.period_report x WHERE x.lease = c.subject AND x.kind = c.kind AND x.code IN ('waiting', 'blocked');
   END IF;
   r.reason := c.why;
-  r.basis := nullif(jsonb_strip_nulls(jsonb_build_object('code', (l.health).code, 'doubts_dismissed_by',
-    (SELECT h.doubts_dismissed_by FROM lease.period_history h WHERE h.lease = c.subject AND h.kind = c.kind))), '{}');
+  -- A doubt that the release has found since a dismissal needs a dismissal of its own.
+  IF v_finding IS DISTINCT FROM 'redo_in_doubt' OR lease.find_answer(c) IS NOT NULL THEN
+    SELECT h.doubts_dismissed_by INTO v_doubts_dismissed_by FROM lease.period_history h WHERE h.lease = c.subject AND h.kind = c.kind;
+  END IF;
+  r.basis := nullif(jsonb_strip_nulls(jsonb_build_object('code', (l.health).code, 'doubts_dismissed_by', v_doubts_dismissed_by,
+                                                         'dismissed_by', v_dismissed_by)), '{}');
   RETURN r;
 END
 $$;
@@ -117,7 +133,7 @@ BEGIN
   INSERT INTO lease.period_report AS x (kind, lease, job, code, since, cause, late_at)
   VALUES (c.kind, CASE c.code WHEN 'unprotected' THEN p_job ELSE c.subject END, p_job, c.code, p_at,
           CASE WHEN c.why IS NOT NULL THEN v_cause END, p_at + v_patience)
-  ON CONFLICT (lease, kind) DO UPDATE SET code = EXCLUDED.code, cause = EXCLUDED.cause,
+  ON CONFLICT (lease, kind) DO UPDATE SET code = EXCLUDED.code, cause = EXCLUDED.cause, reported_at = clock_timestamp(),
     other_causes = ARRAY(SELECT o FROM unnest(x.other_causes || x.cause) o
                           WHERE x.code = c.code AND c.code IN ('changed', 'unprotected') AND o IS NOT NULL
                             AND lease.finding_in(o) IS DISTINCT FROM v_finding),

@@ -42,7 +42,7 @@ BEGIN
   SELECT h.kind, h.lease, h.job, 'changed', p_at, format('an operator has since reopened this period of the job %s [earlier_reopened]', f.after)
     FROM lease.follower f JOIN lease.period_history h ON h.kind = f.kind AND h.lease = f.job || substr(l.lease, length(f.after) + 1)
    WHERE f.kind = l.kind AND f.after = (l.health).job AND lease.is_closed(h.code)
-  ON CONFLICT (lease, kind) DO UPDATE SET code = EXCLUDED.code, cause = EXCLUDED.cause, other_causes = '{}';
+  ON CONFLICT (lease, kind) DO UPDATE SET code = EXCLUDED.code, cause = EXCLUDED.cause, other_causes = '{}', reported_at = p_at;
 END
 $$;
 

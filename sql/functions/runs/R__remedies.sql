@@ -11,6 +11,9 @@ DECLARE
   v_redone_job text := p_job;
   v_followers text;
 BEGIN
+  IF p_remedy = '{settled_later,redo}' AND p_code = 'late_rows' AND lease.is_unsent(p_kind, p_lease) THEN
+    p_remedy := '{redo_unsent,settled_later}';
+  END IF;
   IF 'redo_earlier' = ANY (p_remedy) THEN
     SELECT f.after INTO v_redone_job FROM lease.follower f WHERE f.job = p_job AND f.kind = p_kind;
   END IF;
@@ -20,14 +23,17 @@ BEGIN
     LEFT JOIN lease.lease l ON l.lease = f.job || v_period AND l.kind = f.kind
     LEFT JOIN lease.period_history h ON h.lease = f.job || v_period AND h.kind = f.kind
    WHERE f.after = v_redone_job AND f.kind = p_kind
-     AND (f.job = p_job OR 'same_money' = ANY (p_remedy) OR h.state = 'finished' OR l.state IN ('held', 'finished')
+     AND (f.job = p_job OR 'same_money' = ANY (p_remedy) OR h.state = 'finished' OR 'input_restored' = ANY (p_remedy) AND h.lease IS NOT NULL
+          OR l.state IN ('held', 'finished')
           OR (l.health).commit_generation IS NOT NULL OR (l.health).failures > 0);
   RETURN (
     SELECT jsonb_agg(lease.choice(concat(c.condition, w.warning),
                                   format(c.command, v_run, v_job, p_command, '--actor NAME --reason TEXT',
                                          lease.shell_word(p_kind || '/' || v_redone_job || v_period),
                                          ' --despite ' || lease.shell_word(v_followers),
-                                         ' --finding ' || nullif(p_code, 'late_change')),
+                                         concat(' --finding ' || nullif(p_code, 'late_change'),
+                                                ' --seen ' || lease.seen_token(p_kind, p_lease, p_code)),
+                                         concat(' --doubts', ' --seen ' || lease.seen_token(p_kind, p_lease, 'doubts'))),
                                   c.destroys) -> 0
                      ORDER BY array_position(p_remedy, c.name))
       FROM lease.choice_types c

@@ -46,7 +46,7 @@ class ShopDeployment(Deployment):
         setup_file.write_text("[application]\nname = shop\n[transfers]\n")
         self._install()
         self._migrate()
-        setup_file.write_text(re.sub(r"login = .*\n", "", (self.source / "leasehold.ini").read_text()))
+        setup_file.write_text(re.sub(r"login = .*\n|\[files\][^[]*", "", (self.source / "leasehold.ini").read_text()))
         self.ctl("apply", setup_file).check(YES)
         self._start_forwarder()
         if self.framework == "django":
@@ -60,12 +60,18 @@ class ShopDeployment(Deployment):
         self.version += 1
         self._replace_job(r"version ?= ?\d+", f"version={self.version}")
 
+    def change_calendar(self, every, first):
+        self.first_month = first
+        if self.framework == "django":
+            self._replace_job(r'Calendar\("\w+"', f'Calendar("{every}"')
+        else:
+            self._replace_job(r"Every\.[A-Z]+", f"Every.{every.upper()}")
+
     def fire_timer(self):
         """Returns the error of a call that was refused."""
         self.now += TIMER_INTERVAL
         refusal = self.call("timer", self.now.isoformat())
-        self.waits.skip_delays()
-        self.waits.until_rest(has_workers=lambda: True)
+        eventually(self._have_transfers_ended, 180, "no transfer waits")
         return refusal
 
     def read_statement(self):
@@ -77,6 +83,12 @@ class ShopDeployment(Deployment):
         query = re.sub(r"now\(\)|UTC_TIMESTAMP\(\)", f"TIMESTAMP '{self.now:%F %T}'", query)
         self.app.query(corrections_page.block("book") + query)
         assert not self.app.query(query), "a second run would book more"
+
+    def _have_transfers_ended(self):
+        """Waits postpones a transfer that a worker has claimed in advance and has given back."""
+        self.waits.skip_delays()
+        self.waits.until_rest(has_workers=lambda: True)
+        return not self.place.database.query("SELECT 1 FROM lease.lease WHERE state = 'ready'")
 
     def _rewording(self):
         if self.framework == "django":

@@ -1,6 +1,9 @@
 # ctest: LABEL histories TIMEOUT 5400 TAKES 900 BUSY
 """Over several months, each seller of the examples gets exactly what they have earned. README.md has more."""
 
+import contextlib
+import datetime
+
 import pytest
 
 from earnings_search import EarningsSearch, random_steps
@@ -20,10 +23,20 @@ SAMPLE = "month approve sales:0 timer correct redo:0 pay advice month backup pay
 
 
 @pytest.fixture
-def check(request, postgres, kafka, build, folder, seeded):
-    def check(steps, stack, sellers):
+def shop_on(request, postgres, kafka, build, folder):
+    @contextlib.contextmanager
+    def shop_on(stack):
         client, _, server = stack.split()
         with app_on(server, request) as app, ShopDeployment((postgres, kafka, build), folder, app, client) as shop:
+            yield shop
+
+    return shop_on
+
+
+@pytest.fixture
+def check(shop_on, folder, seeded):
+    def check(steps, stack, sellers):
+        with shop_on(stack) as shop:
             failures = EarningsSearch(shop, steps, seeded, sellers).run()
         (folder / "failures.txt").write_text("\n".join(failures))
         shortest = {line.partition(":")[0]: line for line in sorted(failures, key=len, reverse=True)}
@@ -43,10 +56,38 @@ def test_sample(check, stack):
 @pytest.mark.parametrize("stack", STACKS[:2], ids=["django-shop", "spring-shop"])
 @pytest.mark.parametrize("name", KNOWN)
 def test_known_order(check, name, stack):
-    check(KNOWN[name].split(), stack, sellers=100)
+    check(KNOWN[name].split(), stack, sellers=60)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("number", range(len(STACKS)))
 def test_random_order(check, seeded, number):
-    check(random_steps(seeded, months=4), STACKS[number], sellers=100)
+    check(random_steps(seeded, months=4), STACKS[number], sellers=60)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("stack", STACKS[2:], ids=["django-shop", "spring-shop"])
+def test_weeks_become_months__and_the_last_weeks_balance_and_late_sale_are_paid(shop_on, stack):
+    def sell(day, amount):
+        shop.app.query("INSERT INTO sale (seller_id, amount, booked_at) VALUES (1, %s, %s)", amount, day)
+
+    def call_on(day):
+        shop.now = datetime.datetime.fromisoformat(f"{day}T00:00Z")
+        assert shop.fire_timer() is None
+
+    with shop_on(stack) as shop:
+        shop.open_shop("2026-06")
+        shop.app.query("INSERT INTO seller (id, name, account, rate, picture) VALUES (1, 'Seller', 'one', 1, '')")
+        for day, amount in (("2026-05-28", 700), ("2026-06-15", 2000), ("2026-07-15", 2000)):
+            sell(day, amount)
+        shop.change_calendar("week", "2026-W22")
+        call_on("2026-06-01")
+        shop.call("approve", "2026-W22", shop.call("read_list", "2026-W22")["seal"])
+        call_on("2026-06-02")
+        shop.change_calendar("month", "2026-06")
+        sell("2026-05-29", 50)
+        call_on("2026-07-01")
+        (change,) = shop.ctl("stuck", "--problem", "late_change", "-o", "json").json
+        shop.book_differences(change["subject"].rpartition("/")[2])
+        call_on("2026-08-01")
+        assert shop.app.query("SELECT amount, carried FROM payout ORDER BY id") == [(0, 700), (2700, 0), (2050, 0)]

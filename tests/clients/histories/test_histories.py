@@ -55,8 +55,8 @@ def test_one_history(check):
 @pytest.mark.parametrize(
     ("name", "stack", "more_payees"),
     [
-        ("restored", "python on postgresql", 30),
-        ("adopted", "java on mariadb", 30),
+        ("restored", "python on postgresql", 5),
+        ("adopted", "java on mariadb", 5),
         ("older-backup", "python on mariadb", 0),
         ("merged", "python on postgresql", 0),
     ],

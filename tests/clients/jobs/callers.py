@@ -65,7 +65,9 @@ class Python:
             "keep": {"keep": "paid WHERE tag = 'kept'"},
             "dated": {"watch": lambda period: f"SELECT total FROM sales /* {period} */"},
             "slow": {"watch": lambda period: f"SELECT total + read_slowly() FROM sales /* {period} */"},
+            "guarded": {"reads": "contract/*"},
         }
+        declared["rates"] = {"watch": [declared["slow"]["watch"], "SELECT price FROM album"]}
         more = {key: value for option in options for key, value in declared[option].items()}
         if " " in period:
             every, first, zone = [*period.split(), "UTC"][:3]

@@ -136,6 +136,13 @@ def test_doctor__tells_of_uncompared_commits_even_of_an_earlier_attempt(job, tmp
     assert job.name in warned_of() and compared.name not in warned_of()
 
 
+@pytest.mark.parametrize(("options", "is_warned"), [("slow", False), ("slow rates", True)], ids=["sales", "rates"])
+def test_watch_beside_a_guard__is_warned_of_only_if_it_reads_current_rows(job, options, is_warned):
+    job.shop.guard(job.caller.place)
+    assert job.call(f"output guarded {options}") == "finished"
+    assert ("uncompared_commits" in job.lacks()) == is_warned
+
+
 def test_late_change__names_the_table(job):
     assert (job.call("output dated"), job.late_changes()) == ("finished", [])
     assert (fast_digest.PREFIX in job.stored("basis")) == (job.shop.dialect == "postgresql")

@@ -14,6 +14,7 @@ WHO = ("--actor", "ann", "--reason", "a test")
 FINDINGS = tomllib.loads("".join((ROOT / f"findings/{name}.toml").read_text() for name in ("jobs", "money")))
 REPORT_CODES = {"late_change": "changed", "blocked": "blocked", "owed": "waiting"}
 OWN_REPORT_CODES = {"foreign_rows": "foreign", "first_call_failed": "unprepared", "no_calendar": "unprepared"}
+REACHED_BY_A_JOB = ("redo_pays_carried", "redo_pays_corrected", "payouts_edited")
 
 
 def run_each_choice(month, reach, problem):
@@ -61,7 +62,7 @@ def test_late_rows_of_a_released_period__offer_a_redo_that_runs_and_names_the_lo
 def test_findings_that_a_client_reports(month):
     finish(month)  # It creates the table of jobs.
     for finding, entry in FINDINGS.items():
-        if "choices" in entry:
+        if "choices" in entry and finding not in REACHED_BY_A_JOB:
             run_each_choice(month, functools.partial(report, finding=finding), entry["problem"])
 
 
@@ -110,6 +111,24 @@ def test_doubts_about_a_period_that_was_released_before(month):
     if month.is_blind:
         pytest.skip("this server does not say which tables a chunk reads")
     run_each_choice(month, redo_with_an_unprotected_table, "doubted")
+
+
+def edit_before_the_approval(month):
+    finish(month)
+    month.app.query("UPDATE royalty SET amount = '9'")
+    assert month.release(seal="none") == "not_ready"
+
+
+def redo_after_a_correction(month):
+    report(month, "late_rows")
+    month.ctl("dismiss", month.run, *WHO).check(YES)
+    month.ctl("start-over", month.run, "--discard", "--despite", month.release_job, *WHO).check(YES)
+    assert month.compute() == "finished"
+
+
+def test_edits_and_corrections(month):
+    run_each_choice(month, edit_before_the_approval, "blocked")
+    run_each_choice(month, redo_after_a_correction, "doubted")
 
 
 def send(month, fate="ok", amount=1):

@@ -2,8 +2,9 @@
 """An operator follows what `leasectl stuck` says about the redo of a released period."""
 
 import re
+import shlex
 
-from leasectl import YES
+from leasectl import NO, YES
 
 WHO = ("--actor", "ann", "--reason", "a test")
 
@@ -31,6 +32,7 @@ def test_merged_seller__is_paid_again_only_after_a_dismissal(month):
     if not month.is_blind:  # A server that hides a job's tables is advised no further redo.
         month.follow(doubt, "--despite")
         assert month.compute() == "finished"
+        (doubt,) = listed(month, "doubted", "redo_overpays")
     month.follow(doubt, "--doubts")
     assert month.release() == "finished"
     month.await_counts(sent=1, differs=2)
@@ -74,3 +76,44 @@ def test_paid_marks_that_a_redo_discards__are_listed_and_restored(month):
     month.follow(report, "dismiss")
     assert (sorted(marked()), month.problems("late_change")) == ([("ann.marks",), ("bo",)], [])
     assert len(month.app.query("SELECT * FROM booked")) == 2
+
+
+def test_refund_in_a_sealed_payout__is_reported_and_the_redo_names_its_loss(month):
+    month.earn({"ann": 70})
+    assert month.compute() == "finished"
+    for amount, count in ((60, 1), (70, 0), (60, 1)):
+        month.app.query("UPDATE royalty SET amount = %s", str(amount))
+        assert month.release(seal="none") == "not_ready"
+        assert len(listed(month, "blocked", "payouts_edited")) == count
+    (problem,) = month.problems("blocked")
+    assert "refund" in problem["choices"][-1]["destroys"]
+    assert "refund" in month.ctl("start-over", month.run, "--discard", *WHO).check(YES).err
+
+
+def test_redo_of_a_corrected_period__says_so_and_waits(month):
+    month.earn({"ann": 70})
+    assert month.compute() == "finished"
+    change = ("holder=a", "code=changed", "reason=a sale is late [late_rows]", "--wait")
+    month.ctl("send", "settlement.report", f"{month.job}/{month.period}", *change).check(YES)
+    month.follow(listed(month, "late_change", "late_rows")[0], "dismiss")
+    assert "a correction may have made up" in month.ctl("start-over", month.run, "--discard", *WHO).check(YES).err
+    assert (month.compute(), month.release()) == ("finished", "not_ready")
+    month.follow(listed(month, "doubted", "redo_pays_corrected")[0], "--doubts")
+    assert month.release() == "finished"
+
+
+def test_dismissal_of_a_difference__does_not_cover_that_of_a_later_redo(month):
+    month.earn({"ann": 70})
+    assert (month.compute(), month.release()) == ("finished", "finished")
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=1)
+    earlier = None
+    for amount in (80, 90):
+        month.redo({"ann": amount})
+        assert month.release() == "finished"
+        month.await_counts(differs=1)
+        (problem,) = month.problems("transfer_differs")
+        if earlier:
+            assert "nothing was dismissed" in month.ctl(*shlex.split(earlier)[1:]).check(NO).err
+        earlier = problem["choices"][0]["command"]
+        month.run_advice(earlier)

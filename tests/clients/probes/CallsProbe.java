@@ -92,6 +92,8 @@ public final class CallsProbe {
         for (String option : options) {
             switch (option) {
                 case "output" -> call.output("paid.period");
+                case "guarded" -> call.reads("contract/*");
+                case "rates" -> call.watch("SELECT price FROM album");
                 case "keep" -> call.keep("paid WHERE tag = 'kept'");
                 case "version" -> call.version(1);
                 case "newer" -> call.version(2);

@@ -18,7 +18,7 @@ def month_before(count):
 
 
 # The months are named for their late change at the upgrade. Only the first has been released by then.
-MONTHS = DISMISSED, LISTED, UNCHANGED = [month_before(count) for count in (3, 2, 1)]
+MONTHS = DISMISSED, LISTED, REDONE = [month_before(count) for count in (3, 2, 1)]
 
 
 def pay(site, program, period, rows):
@@ -93,10 +93,11 @@ def store_late_changes(site, old):
     old(f"approve {DISMISSED} monthly")
     assert old(f"release_months {MONTHS[0]}") == "NOT_READY"
     await_paid(site, [DISMISSED])
-    for month in (DISMISSED, LISTED):
+    for month in MONTHS:
         sell_late(site, month)
-    assert changed_months(site, old) == {DISMISSED, LISTED}
-    site.ctl("dismiss", f"settlement/monthly/{DISMISSED}", "--finding", "late_rows", *WHO).check(YES)
+    assert changed_months(site, old) == set(MONTHS)
+    for month in (DISMISSED, REDONE):
+        site.ctl("dismiss", f"settlement/monthly/{month}", "--finding", "late_rows", *WHO).check(YES)
 
 
 @pytest.fixture(scope="module", params=sites_of("0.8.0"))
@@ -133,6 +134,15 @@ def test_currency_that_was_booked_instead_of_sent__is_not_sent_as_well(site):
     assert received(site, "currencies") == {"ann/USD": [7], "bo/KRW": [5]}
 
 
+def test_redo_after_a_dismissed_late_change__is_in_doubt(site):
+    """It comes before the new client's first call, so only the replaced digest shows that the month was corrected."""
+    words = ("start-over", f"settlement/monthly/{REDONE}", "--discard", *WHO)
+    assert "a correction may have made up" in site.ctl(*words).check(YES).err
+    assert site.new(f"settle_months {MONTHS[0]}") == "FINISHED"
+    assert "redo_pays_corrected" in site.ctl("stuck", "--problem", "doubted", "-o", "json").out
+    site.ctl("dismiss", f"settlement/monthly/{REDONE}", "--doubts", *WHO).check(YES)
+
+
 def test_dismissed_late_change__is_listed_again_only_after_another(site):
     assert DISMISSED not in changed_months(site, site.new)
     sell_late(site, DISMISSED)
@@ -141,9 +151,9 @@ def test_dismissed_late_change__is_listed_again_only_after_another(site):
 
 def test_released_program__pays_as_sealed_despite_late_changes(site):
     assert changed_months(site, site.new) - {DISMISSED} == {LISTED}
-    sell_late(site, UNCHANGED)
-    assert changed_months(site, site.new) - {DISMISSED} == {LISTED, UNCHANGED}
-    for month in (LISTED, UNCHANGED):
+    sell_late(site, REDONE)
+    assert changed_months(site, site.new) - {DISMISSED} == {LISTED, REDONE}
+    for month in (LISTED, REDONE):
         site.new(f"approve {month} monthly")
     assert site.new(f"release_months {MONTHS[0]}") == "FINISHED"
     await_paid(site, MONTHS)

@@ -287,6 +287,7 @@ class Client:
             version=version,
             after=after,
             seal_columns=seal._columns_in(entries) if seal else None,
+            holds_on_change=bool(seal and seal.hold_on_change),
             redo_check=redo_doubts.find,
         )
         reads = () if reads is None else reads
@@ -361,11 +362,14 @@ class Client:
             start=position_text(""),
             discard=lambda _: None,  # A transfer that is enqueued twice is sent once, so there is nothing to undo.
             guard_database=source,
-            ready=approval.is_ready,
+            ready=None,
             after=check_name(after, NAME_BYTES),
             redo_check=redo_doubts.find,
             release=ReleaseHooks(
-                conclude=release.conclude, has_approval=approved is not None, approve_within_s=within_s
+                find_obstacle=approval.find_obstacle,
+                conclude=release.conclude,
+                has_approval=approved is not None,
+                approve_within_s=within_s,
             ),
         )
         terms = Terms(ttl, RELEASE_TIMEOUT_S, on_lost=None)

@@ -3,6 +3,6 @@ SELECT kind || '/' || lease AS subject, since,
               'for both, and for what you have booked before, run leasectl transfer ls %s --app-database URL', item) AS cause,
        'leasectl show ' || item AS command,
        lease.choice('once your corrections in later periods add up to the difference of the amounts in its detail',
-                    format('leasectl dismiss %s --actor NAME --reason TEXT', item)) AS choices
+                    format('leasectl dismiss %s --seen %s --actor NAME --reason TEXT', item, lease.seen_token(kind, lease, NULL))) AS choices
   FROM lease.dead_transfers, lease.shell_word(kind || '/' || lease) AS item
  WHERE code = 'differs' ORDER BY since

@@ -137,6 +137,10 @@ class Basis:
         """What identifies each watched query, in the order of `sources`."""
         return []
 
+    def has_constant_watch(self) -> bool:
+        """Whether a watched query has no WHERE, and so cannot be about one period."""
+        return False
+
     def guarded_types(self) -> set[str]:
         return set()
 

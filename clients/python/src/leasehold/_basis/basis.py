@@ -84,6 +84,9 @@ class RunBasis(Basis):
     def watch_keys(self) -> list[str]:
         return [watcher.key for watcher in self._watchers]
 
+    def has_constant_watch(self) -> bool:
+        return any(watcher.is_unfiltered for watcher in self._watchers)
+
     def guarded_types(self) -> set[str]:
         return self._guarded
 

@@ -115,6 +115,10 @@ class Watcher:
         """The same for the same statement and parameters."""
         return hashlib.sha256(f"{self._statement}\n{self._parameters!r}".encode()).hexdigest()
 
+    @property
+    def is_unfiltered(self) -> bool:
+        return self._statement is not None and not self._parameters and not re.search(r"(?i)\bwhere\b", self._statement)
+
     def prefer_fast_form(self) -> None:
         """Makes the following digests fast, if each of the query's servers has that form."""
         self._is_fast = all(database.call(fast_digest.is_available) for database in {self._primary, self._source})

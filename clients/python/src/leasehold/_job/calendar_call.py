@@ -11,10 +11,10 @@ from .._link.kafka import log
 from .._link.link import clock
 from .._reason import Reason
 from .._wire import Json, fields, millis, reason_of
-from .calendar import Calendar, Period
+from .calendar import Calendar, Period, read_name
 from .call import Host, Outcome, PeriodCall
 from .checks import period_boundaries, period_names
-from .checks.late_changes import LateChangeCheck
+from .checks.late_changes import LateChangeCheck, holding_jobs, store_change
 from .spec import JobSpec
 from .store import job_table, leftovers
 from .store.calendar_row import CalendarRow, terms_of
@@ -43,8 +43,13 @@ class CalendarCall:
         """The period that this call has completed last, and that so needs no search for late changes."""
 
     def settle(self) -> Outcome:
+        if self._job.holds_on_change:
+            holding_jobs[self._job.label] = self._job
+        else:
+            holding_jobs.pop(self._job.label, None)
         self._refuse_leftovers()
         self._accept_calendar()
+        finished_before = self._numbers_in(PeriodState.FINISHED)
         has_finished_any = False
         while owed := self._find_owed():
             if self._host.stop.is_asked:
@@ -54,6 +59,7 @@ class CalendarCall:
                 self._search_for_late_changes()
             if outcome is Outcome.FINISHED:
                 has_finished_any = True
+                self._compare_after_finish(owed[0], finished_before)
             elif outcome is not Outcome.ALREADY_FINISHED:
                 return outcome
         if self._is_worth_reporting(self._next_name(), self._describe_calendar()):
@@ -75,6 +81,7 @@ class CalendarCall:
                 log.info("%s holds up %d later periods", run, len(later))
         if misfit and outcome is Outcome.FINISHED:
             log.warning("%s has finished, but %s", run, misfit)
+            store_change(JobStore(run), self._transactions, Reason(misfit))
             self._try_report(period.name, {"code": "changed", "reason": reason_of(misfit)})
         return outcome
 
@@ -161,7 +168,7 @@ class CalendarCall:
         """Each report carries the calendar, from which the coordinator knows what is late when no host calls."""
         data = data | self._describe_calendar()
         answer = self._host.report(name, data)
-        if self._is_worth_reporting(name, data):
+        if "again" not in data and self._is_worth_reporting(name, data):
             self._row.update(reported=_digest_of(name, data), reported_at=int(_backend.current.now().timestamp()))
         return answer
 
@@ -188,6 +195,19 @@ class CalendarCall:
         age_s = abs(_backend.current.now().timestamp() - note.reported_at)
         return note.reported != _digest_of(name, data) or age_s >= REMINDER_S
 
+    def _compare_after_finish(self, number: int, finished_before: list[int]) -> None:
+        """Compares what the usual search would miss: the period after a redo, or the one that is no longer recent."""
+        later = [other for other in finished_before if other > number]
+        no_longer_recent = self._numbers_in(PeriodState.FINISHED)[: -self._calendar._recent]
+        numbers = [other for other in later[:1] or no_longer_recent[-1:] if other in finished_before]
+        if not callable(self._job.watch):
+            return
+        try:
+            check = LateChangeCheck(self._job, self._transactions, self._report)
+            check.compare([self._calendar._period(other) for other in numbers])
+        except Exception as error:
+            log.warning("%s cannot look for late changes: %s", self._job.label, error)
+
     def _search_for_late_changes(self) -> None:
         """An error only warns, because the call has done what it owes."""
         now_s = _backend.current.now().timestamp()
@@ -199,12 +219,23 @@ class CalendarCall:
         recent = self._numbers_in(PeriodState.FINISHED)[-self._calendar._recent :]
         periods = [period for period in map(self._calendar._period, recent) if period.name != self._just_compared]
         try:
+            periods += self._read_before_first(len(recent))
             LateChangeCheck(self._job, self._transactions, self._report).compare(periods)
             spent_s = clock() - began
             if spent_s > FREE_S:
                 self._row.update(compare_at=int(now_s + min(PAUSE_FACTOR * spent_s, PAUSE_MAX_S)))
         except Exception as error:
             log.warning("%s cannot look for late changes: %s", self._job.label, error)
+
+    def _read_before_first(self, own_count: int) -> list[Period]:
+        """Returns the periods of an earlier calendar that are still recent, because this one has finished only few."""
+        count = self._calendar._recent - own_count
+        if count <= 0:
+            return []
+        finished = (name for name, state in self._states.items() if state is PeriodState.FINISHED)
+        dated = sorted((days.first, name) for name in finished if (days := read_name(name)))
+        names = [name for day, name in dated if day < self._calendar._first_day][-count:]
+        return [JobStore(self._job.run_of(name)).read_period(self._transactions).plan.period(name) for name in names]
 
 
 def _digest_of(name: str, data: Json) -> str:

@@ -4,6 +4,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from .. import _messages as messages
 from .._basis import fast_digest
 from .._db.database import Source
 from .._reason import Reason
@@ -12,6 +13,7 @@ from .calendar import Calendar, Period
 from .chunks import Chunk, Part, Work
 from .output.entries import as_list, parse_kept
 from .store.plan import Plan, SealColumns, Step
+from .transactions import Transactions
 
 NAME_BYTES = 100
 PARTS_MAX = 1000
@@ -26,6 +28,8 @@ RedoCheck = Callable[[Any, str, Plan], list[Reason]]
 class ReleaseHooks:
     """What a release adds to an ordinary job."""
 
+    find_obstacle: Callable[[str, Transactions], Reason | None]
+    """Gets a period's name, and says why its release must wait."""
     conclude: Callable[[Chunk, Plan], Plan]
     """Adds what the release has enqueued to the plan, in the transaction that completes the period."""
     has_approval: bool
@@ -61,6 +65,7 @@ class JobSpec:
     totals: Work | None = None
     version: int = 0
     seal_columns: SealColumns | None = None
+    holds_on_change: bool = False
     release: ReleaseHooks | None = None
 
     def __post_init__(self) -> None:
@@ -69,6 +74,8 @@ class JobSpec:
                 raise ValueError(f"invalid name {name!r}: a job's name has no slash")
         for kept in self.keep:
             parse_kept(self.output, kept)
+        if self.holds_on_change and not self.calendar:
+            raise ValueError(messages.HOLD_WITHOUT_CALENDAR("hold_on_change"))
         if self.after == self.name:
             raise ValueError(f"the job {self.name} cannot come after itself")
         if type(self.version) is not int or not 0 <= self.version <= VERSION_MAX:

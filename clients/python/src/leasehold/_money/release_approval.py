@@ -1,15 +1,15 @@
 """Holds a period's release until an operator has dismissed its doubts, and the application has approved its seal."""
 
 from collections.abc import Callable
-from typing import Any
 
 from .. import _messages as messages
-from .._db import sql
-from .._job.checks.readiness import Unready
-from .._job.chunks import Chunk, require_boolean
+from .._job.checks.late_changes import LateChangeCheck, holding_jobs, report_unanswered
+from .._job.chunks import require_boolean
 from .._job.result import PeriodResult
+from .._job.sealing.sealed_rows import SealedRows
 from .._job.store.job_store import JobStore
 from .._job.store.plan import Plan
+from .._job.transactions import Transactions
 from .._link.kafka import log
 from .._reason import Reason
 from .._wire import Json, reason_of
@@ -33,40 +33,57 @@ class ReleaseApproval:
         self._approved = approved
         self._report = report
 
-    def is_ready(self, chunk: Chunk) -> bool:
-        """This is the release's readiness function. Instead of returning False, it raises Unready with the reason."""
-        driver = sql.driver_of(chunk.connection)
-        run = f"{self._sealed_job}/{chunk.period}"
-        plan = JobStore(run).read_period_in(driver).plan
+    def find_obstacle(self, period: str, transactions: Transactions) -> Reason | None:
+        run = f"{self._sealed_job}/{period}"
+        plan = JobStore(run).read_period(transactions).plan
         if plan.seal is None or plan.seal_fault:
-            return True  # The first step will fail, so nobody should be asked to approve the period.
-        self._refuse_late_doubt(driver, run, plan)
-        if plan.doubts and not _are_doubts_dismissed(self._report_on(run)):
-            raise Unready(messages.RELEASE_IN_DOUBT.reason(run))
-        if not self._is_approved(chunk.period, plan):
-            raise Unready(messages.AWAITING_APPROVAL.reason(run, plan.seal))
-        return True
+            return None  # The first step will fail, so nobody should be asked to approve the period.
+        if late_doubt := self._find_late_doubt(period, plan, transactions):
+            return late_doubt
+        if plan.doubts and not _are_doubts_dismissed(self._report_on(period, {})):
+            return messages.RELEASE_IN_DOUBT.reason(run)
+        if not self._is_approved(period, plan, transactions):
+            return _find_edit(run, plan, transactions) or messages.AWAITING_APPROVAL.reason(run, plan.seal)
+        return messages.RELEASE_OUTDATED.reason(run) if self._is_held_by_change(period, transactions) else None
 
-    def _is_approved(self, period: str, plan: Plan) -> bool:
+    def _is_approved(self, period: str, plan: Plan, transactions: Transactions) -> bool:
         if self._approved is None:
             return True
-        return require_boolean(self._approved(PeriodResult._of(period, plan)), "approved")
+        with transactions.begin():
+            return require_boolean(self._approved(PeriodResult._of(period, plan)), "approved")
 
-    def _refuse_late_doubt(self, driver: Any, run: str, plan: Plan) -> None:
+    def _is_held_by_change(self, period: str, transactions: Transactions) -> bool:
+        """This comes after the approval was read, so that it finds each change from before the approval."""
+        job = holding_jobs.get(self._sealed_job)
+        if job and job.calendar and (number := job.calendar._number(period)) is not None and number >= 0:
+            LateChangeCheck(job, transactions, self._report_on).compare([job.calendar._period(number)])
+        late = report_unanswered(JobStore(f"{self._sealed_job}/{period}"), period, transactions, self._report_on)
+        return late.holds and bool(late.unanswered)
+
+    def _find_late_doubt(self, period: str, plan: Plan, transactions: Transactions) -> Reason | None:
         """A payment may have been recorded since the redo finished, or an older client may have finished it."""
+        run = f"{self._sealed_job}/{period}"
         known_codes = {Reason.parse(doubt).code for doubt in plan.doubts}
-        new_doubts = [doubt for doubt in redo_doubts.find(driver, run, plan) if doubt.code not in known_codes]
-        if not new_doubts:
-            return
-        reason = messages.REDO_IN_DOUBT.reason(new_doubts[0])
-        answer = self._report_on(run, code="blocked", reason=reason_of(reason))
-        if not _are_doubts_dismissed(answer):
-            raise Unready(messages.RELEASE_IN_DOUBT.reason(run).with_suffix(f"; {reason.text}"))
-        self._report_on(run)  # A report without a code takes the last one back.
+        with transactions.on_driver() as driver:
+            new_doubts = [doubt for doubt in redo_doubts.find(driver, run, plan) if doubt.code not in known_codes]
+        for doubt in new_doubts:
+            reason = messages.REDO_IN_DOUBT.reason(doubt)
+            if not _are_doubts_dismissed(self._report_on(period, {"code": "blocked", "reason": reason_of(reason)})):
+                return messages.RELEASE_IN_DOUBT.reason(run).with_suffix(f"; {reason.text}")
+            self._report_on(period, {})  # A report without a code takes the last one back.
+        return None
 
-    def _report_on(self, run: str, **data: str) -> Json:
-        _, _, lease = run.partition("/")
-        return self._report(lease, data)
+    def _report_on(self, period: str, data: Json) -> Json:
+        _, _, job = self._sealed_job.partition("/")
+        return self._report(f"{job}/{period}", data)
+
+
+def _find_edit(run: str, plan: Plan, transactions: Transactions) -> Reason | None:
+    """Rows that differ from the seal give the approver no list, so the period would wait for good."""
+    with transactions.on_driver() as driver:
+        rows = SealedRows(driver, run, plan)
+        is_edited = plan.is_seal_checked and rows.digest() != plan.seal
+    return messages.PAYOUTS_EDITED.reason(run, rows.columns.table) if is_edited else None
 
 
 def _are_doubts_dismissed(answer: Json) -> bool:

@@ -16,6 +16,7 @@ from .._errors import Unsendable
 from .._job.result import read_finished_plan
 from .._job.sealing.seal_faults import fault_of_payment, find_fault
 from .._job.sealing.sealed_rows import SealedRows
+from .._job.store.plan import Plan
 from .._job.transactions import Transactions
 from . import names
 from .minor_units import has_fraction
@@ -46,7 +47,7 @@ class SealedList:
     doubts: tuple[str, ...] = field(default=(), compare=False)
     """Why the amounts may be wrong. Nothing is sent until an operator dismisses them, and they stay here afterwards."""
     warnings: tuple[str, ...] = field(default=(), compare=False)
-    """What else the approver should know, such as that chunks were not compared. They stop no release."""
+    """What else the approver should know, such as that the input has changed since the seal."""
 
     @property
     def payees(self) -> int:
@@ -106,7 +107,6 @@ def read_list(database: Source, job: str, period: str) -> SealedList | None:
     for key, amount in amounts.items():
         currency = names.currency_of(key, plan)
         payments.append(Payment(f"{run}/{key}", names.payee_of(key, currency), amount, currency))
-    has_uncompared_commits = messages.UNCOMPARED_COMMITS.code in plan.doctor_codes
     return SealedList(
         period=period,
         seal=plan.seal,
@@ -114,8 +114,17 @@ def read_list(database: Source, job: str, period: str) -> SealedList | None:
         negatives=tuple(payment for payment in payments if payment.amount < 0),
         preview=preview,
         doubts=tuple(plan.doubts),
-        warnings=(messages.UNCOMPARED_COMMITS(job),) if has_uncompared_commits else (),
+        warnings=_warnings_of(job, plan),
     )
+
+
+def _warnings_of(job: str, plan: Plan) -> tuple[str, ...]:
+    warnings = plan.late.to_warnings() if plan.late else []
+    if plan.older_version:
+        warnings.append(plan.older_version)
+    if messages.UNCOMPARED_COMMITS.code in plan.doctor_codes:
+        warnings.append(messages.UNCOMPARED_COMMITS(job))
+    return tuple(warnings)
 
 
 def _read_amounts(sealed: SealedRows, run: str, seal: str) -> dict[str, Decimal]:

@@ -82,6 +82,7 @@ class Coordinator:
         self.lock = threading.RLock()
         self.records: dict[tuple[str, str], Record] = {}
         self.results: list[Json] = []
+        self._dismissed_changes: dict[tuple[str, str], str] = {}
         self.reports: dict[tuple[str, str], Report] = {}
         self.covers = {"cleanup": "file"}
         self._attempts_max, self._publish = attempts, publish
@@ -201,6 +202,8 @@ class Coordinator:
 
     def _of_period(self, kind: str, verb: str, name: str, record: Record | None, data: Json) -> Json:
         if verb == "report":
+            if data.get("again") and data["reason"] in self._dismissed_changes.get((kind, name), ""):
+                return {"outcome": "reported", "dismissed_by": "test"}
             self._note_report((kind, name), record.state if record else "free", data)
             known = (
                 fields(state=record.state, code=record._code, doubts_dismissed_by=record._dismissed_by)
@@ -211,7 +214,10 @@ class Coordinator:
         if verb == "dismiss":
             if not record or record.state != "finished":
                 return {"outcome": "out_of_step"}
-            record._dismissed_by = data["actor"]
+            if data["what"] == "doubts":
+                record._dismissed_by = data["actor"]
+            elif report := self.reports.pop((kind, name), None):
+                self._dismissed_changes[kind, name] = report.reason
             return {"outcome": "dismissed"}
         if record and record.state == "finished":
             return {"outcome": "final", "state": record.state}
@@ -236,6 +242,8 @@ class Coordinator:
     def _note_report(self, run: tuple[str, str], state: str, data: Json) -> None:
         """A period that is held or has ended does not wait."""
         if data.get("code") in ("unprepared", "lost", "new"):  # a test gets the exception itself, and has no rival job
+            return
+        if data.get("again") and data["reason"] in self.reports.get(run, ("", ""))[1]:
             return
         if "code" not in data:
             self.reports.pop(run, None)

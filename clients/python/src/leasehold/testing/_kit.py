@@ -111,6 +111,10 @@ class Kit:
         """Lets a period that a change has blocked go on, as `leasectl retry --accept-change` would."""
         self._apply(kind, "retry", name, {"accept": "change", "actor": actor}, "retried")
 
+    def dismiss_changes(self, kind: str, name: str) -> None:
+        """Answers the late changes that a finished period has reported, as `leasectl dismiss` would."""
+        self._apply(kind, "dismiss", name, {"what": "late_rows", "actor": "test"}, "dismissed")
+
     def dismiss_doubts(self, kind: str, name: str) -> None:
         """Lets a finished period be released despite its doubts, as `leasectl dismiss --doubts` would."""
         self._apply(kind, "dismiss", name, {"what": "doubts", "actor": "test"}, "dismissed")

@@ -71,6 +71,10 @@ def digests_in(stored_basis: str | None) -> list[str]:
     return [word for word in (stored_basis or "").split() if not word.startswith("v")]
 
 
+def version_in(stored_basis: str | None) -> int:
+    return int((stored_basis or "").partition(" v")[2] or 0)
+
+
 def digest_of_finished(row: JobRow) -> str | None:
     """Returns what stands for a finished period in a later job's basis. A redo changes its fence, and so the digest."""
     if row.state is not PeriodState.FINISHED:

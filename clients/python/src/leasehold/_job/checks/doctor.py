@@ -10,7 +10,7 @@ from ..store.part_note import PartNote
 _LOGGED_WHEN_FOUND = (messages.NO_APPROVAL, messages.TABLES_UNSEEN)
 
 
-def find_codes(job: JobSpec, basis: Basis, note: PartNote) -> list[str]:
+def find_codes(job: JobSpec, basis: Basis, note: PartNote, watches_current_rows: bool) -> list[str]:
     """Logs the findings, and returns their codes. `note` is that of all parts together."""
     findings = []
     if not (job.output or job.discard or job.after):
@@ -19,7 +19,8 @@ def find_codes(job: JobSpec, basis: Basis, note: PartNote) -> list[str]:
         findings.append(messages.NO_CHECK)
     if job.release and not job.release.has_approval:
         findings.append(messages.NO_APPROVAL)
-    if note.has_uncompared_commits and basis.has_watches and not basis.guarded_types():
+    only_watches = basis.has_watches and not basis.guarded_types()
+    if note.has_uncompared_commits and (only_watches or watches_current_rows):
         findings.append(messages.UNCOMPARED_COMMITS)
     if job.name in table_usage.jobs_without_usage and not job.is_release:
         findings.append(messages.TABLES_UNSEEN)

@@ -1,50 +1,34 @@
-"""Compares what a calendar job's finished periods have read with the present rows, and reports each change once."""
+"""Finds changes of what a calendar job's finished periods have read, and keeps each until an operator answers it."""
 
 import contextlib
-import dataclasses
 from collections.abc import Callable
+from dataclasses import replace
+from datetime import datetime, timezone
 
 from ... import _messages as messages
-from ..._basis import fast_digest
-from ..._basis.watch import Watcher, Watchers
+from ..._basis.watch import Watchers
 from ..._link.kafka import log
-from ..._wire import Json, reason_of
+from ..._reason import Reason
+from ..._wire import Json
 from ..calendar import Period
-from ..spec import JobSpec, for_period
-from ..store.job_row import PeriodState
+from ..spec import JobSpec
+from ..store.job_row import JobRow, PeriodState
 from ..store.job_store import JobStore
+from ..store.late_note import LateNote
+from ..store.plan import Plan
 from ..transactions import Transactions
 from .basis_digests import digest_of_finished, digests_in
+from .watched_digests import EARLIER_JOB, WatchedDigests
 
-_EARLIER_JOB = "after"  # A plan's watched digests have that of the earlier job's period under this key.
+Report = Callable[[str, Json], Json]
+"""Sends a report about the period with that name, and returns the coordinator's answer."""
 
-
-def choose_digests(job: JobSpec, period: Period, watch_keys: list[str], stored_basis: str | None) -> dict[str, str]:
-    """Returns the digests of a period's basis that are worth comparing later.
-
-    A query that the next period has too is left out. It reads current rows, which are meant to change.
-    """
-    digests = digests_in(stored_basis)
-    other_sources = 2 if job.after else 1  # The guarded rows come before the queries, and the earlier job after them.
-    if not job.calendar or len(digests) != len(watch_keys) + other_sources:
-        return {}
-    chosen = {}
-    if job.after and not job.is_release:
-        chosen[_EARLIER_JOB] = digests[-1]
-    if watch_keys and callable(job.watch):
-        next_period = job.calendar._period((job.calendar._number(period.name) or 0) + 1)
-        with contextlib.closing(Watchers(job.guard_database)) as watchers:
-            shared_keys = {watcher.key for watcher in watchers.of(job.watch(next_period))}
-        for key, digest in zip(watch_keys, digests[1:], strict=False):
-            if key not in shared_keys:
-                # The key names the digest's form too, so that a client without that form ignores the digest.
-                chosen[fast_digest.prefix_of(digest) + key] = digest
-    return chosen
+holding_jobs: dict[str, JobSpec] = {}
+"""The jobs with `hold_on_change` that this process has called, by label. Their releases repeat their queries."""
 
 
 class LateChangeCheck:
-    def __init__(self, job: JobSpec, transactions: Transactions, report: Callable[[str, Json], Json]) -> None:
-        """`report` takes a period's name."""
+    def __init__(self, job: JobSpec, transactions: Transactions, report: Report) -> None:
         self._job = job
         self._transactions = transactions
         self._report = report
@@ -55,48 +39,65 @@ class LateChangeCheck:
                 self._compare_period(period, watchers)
 
     def _compare_period(self, period: Period, watchers: Watchers) -> None:
-        job = self._job
-        run = job.run_of(period.name)
-        row = JobStore(run).read_period(self._transactions)
-        stored = row.plan.watched_digests
-        if row.state is not PeriodState.FINISHED or not stored:
+        store = JobStore(self._job.run_of(period.name))
+        row = store.read_period(self._transactions)
+        if row.state is not PeriodState.FINISHED or not (row.plan.watched_digests or row.plan.late):
             return
-        present, changed = _read_again(run, watchers.of(for_period(job.watch, period)), stored)
-        reasons = []
-        if changed:
-            tables = sorted({table for watcher in changed for table in watcher.sources})
-            reasons.append(messages.LATE_ROWS(", ".join(tables) or "the database"))
-        if job.after and _EARLIER_JOB in stored:
-            digest = digest_of_finished(JobStore(job.earlier_run_of(period.name)).read_period(self._transactions))
-            if digest and digest != stored[_EARLIER_JOB]:
-                present[_EARLIER_JOB] = digest
-                reasons.append(messages.EARLIER_REDONE(job.after))
-        for reason in reasons:
-            log.warning("%s has finished, but %s", run, reason)
-            self._report(period.name, {"code": "changed", "reason": reason_of(reason)})
-        if present != stored:
-            plan = dataclasses.replace(row.plan, watched_digests=present)
-            JobStore(run).replace(self._transactions, row, PeriodState.FINISHED, plan.to_text())
+        # A change is stored before it is reported, so that the approver sees it while Kafka is unavailable too.
+        plan = self._find_changes(period, row, watchers)
+        if plan != row.plan:
+            store.replace(self._transactions, row, PeriodState.FINISHED, plan.to_text())
+        if plan.late and plan.late.unanswered:
+            report_unanswered(store, period.name, self._transactions, self._report)
+
+    def _find_changes(self, period: Period, row: JobRow, watchers: Watchers) -> Plan:
+        late = row.plan.late or _note_of_earlier_client(row)
+        digests = WatchedDigests(self._job, period, row.plan.watched_digests, late.former)
+        for change in (digests.find_change(watchers), self._compare_earlier_job(period, digests.present)):
+            if change:
+                log.warning("%s has finished, but %s", self._job.run_of(period.name), change)
+                # The time tells this change from an earlier one with the same words.
+                now = datetime.now(timezone.utc).isoformat(timespec="milliseconds")
+                late = late.with_change(change.with_suffix(messages.NOTICED_AT(now)))
+        if not late.changes and digests.present == row.plan.watched_digests:
+            return row.plan
+        late = replace(late, former=digests.former, holds=self._job.holds_on_change)
+        return replace(row.plan, watched_digests=digests.present, late=late)
+
+    def _compare_earlier_job(self, period: Period, digests: dict[str, str]) -> Reason | None:
+        if not self._job.after or EARLIER_JOB not in digests:
+            return None
+        present = digest_of_finished(JobStore(self._job.earlier_run_of(period.name)).read_period(self._transactions))
+        if not present or present == digests[EARLIER_JOB]:
+            return None
+        digests[EARLIER_JOB] = present
+        return messages.EARLIER_REDONE.reason(self._job.after)
 
 
-def _read_again(run: str, watchers: list[Watcher], stored: dict[str, str]) -> tuple[dict[str, str], list[Watcher]]:
-    """Returns the digests to store, and the queries whose results have changed."""
-    present = dict(stored)
-    changed = []
-    # An earlier release may have stored a query under another key.
-    by_key = {spelling.key: spelling for watcher in watchers for spelling in (watcher, watcher.as_before())}
-    for key, watcher in by_key.items():
-        fast_before = present.pop(fast_digest.PREFIX + key, None)
-        before = fast_before or present.get(key)
-        if not before:
-            continue
-        if fast_before:
-            watcher.prefer_fast_form()
-        now = fast_digest.to_stored(watcher.read_now())
-        present[fast_digest.prefix_of(now) + key] = now
-        if fast_digest.prefix_of(now) != fast_digest.prefix_of(before):
-            log.warning("%s: %s, so only later changes will be reported", run, messages.OTHER_DIGEST_FORM())
-        elif now != before:
-            log.info("%s: the result of this watched query has changed: %s", run, watcher)
-            changed.append(watcher)
-    return present, changed
+def store_change(store: JobStore, transactions: Transactions, change: Reason) -> None:
+    """Keeps another finding about a finished period like a late change, so that the approver sees it too."""
+    row = store.read_period(transactions)
+    if row.state is PeriodState.FINISHED:
+        late = (row.plan.late or LateNote()).with_change(change)
+        store.replace(transactions, row, PeriodState.FINISHED, replace(row.plan, late=late).to_text())
+
+
+def report_unanswered(store: JobStore, period: str, transactions: Transactions, report: Report) -> LateNote:
+    """Reports the period's unanswered changes, and stores the answers that the coordinator has. Returns the note."""
+    row = store.read_period(transactions)
+    late = stored = row.plan.late or LateNote()
+    for change in stored.unanswered:
+        answer = report(period, {"code": "changed", "reason": str(change), "again": True})
+        if "dismissed_by" in answer:
+            late = late.with_answer(change, answer["dismissed_by"])
+    if late != stored and row.state is PeriodState.FINISHED:
+        store.replace(transactions, row, PeriodState.FINISHED, replace(row.plan, late=late).to_text())
+    return late
+
+
+def _note_of_earlier_client(row: JobRow) -> LateNote:
+    """A client of 0.8.0 or earlier has reported a change once, and has then only replaced the digest."""
+    if set(row.plan.watched_digests.values()) <= set(digests_in(row.basis)):
+        return LateNote()
+    change = messages.LATE_ROWS.reason("the database")
+    return LateNote().with_change(change).with_answer(change, "")

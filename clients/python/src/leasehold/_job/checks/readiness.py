@@ -13,14 +13,6 @@ from ..transactions import Transactions
 from .basis_digests import digest_of_finished
 
 
-class Unready(Exception):
-    """A release's own readiness function raises this to say why the period must wait."""
-
-    def __init__(self, reason: Reason) -> None:
-        super().__init__(reason)
-        self.reason = reason
-
-
 class Readiness(NamedTuple):
     obstacle: Reason | None = None
     """Why the period must wait."""
@@ -33,10 +25,12 @@ def check(job: JobSpec, period: Period, transactions: Transactions) -> Readiness
         return Readiness()
     with transactions.begin() as opened:
         earlier = check_earlier_job(job, period, opened.driver)
-        if earlier.obstacle or not job.ready:
-            return earlier
-        chunk = Chunk(_part_without_lease(job, period), None, opened.connection, period)
-        return earlier._replace(obstacle=_ask(job.ready, chunk))
+        if job.ready and not earlier.obstacle:
+            chunk = Chunk(_part_without_lease(job, period), None, opened.connection, period)
+            return earlier._replace(obstacle=_ask(job.ready, chunk))
+    if job.release and not earlier.obstacle:
+        return earlier._replace(obstacle=job.release.find_obstacle(period.name, transactions))
+    return earlier
 
 
 def check_earlier_job(job: JobSpec, period: Period, driver: Any, expected_digest: str | None = None) -> Readiness:
@@ -55,10 +49,7 @@ def check_earlier_job(job: JobSpec, period: Period, driver: Any, expected_digest
 
 
 def _ask(ready: Work, chunk: Chunk) -> Reason | None:
-    try:
-        is_ready = require_boolean(call_function(ready, chunk), "ready")
-    except Unready as unready:
-        return unready.reason
+    is_ready = require_boolean(call_function(ready, chunk), "ready")
     return None if is_ready else Reason("its readiness function says no")
 
 

@@ -15,6 +15,7 @@ from ..output.table_usage import bare_names, is_user_table
 from ..spec import JobSpec
 from ..store.job_store import JobStore
 from ..store.part_note import PartNote
+from ..store.plan import OutputUse
 from ..transactions import Transactions
 
 
@@ -51,6 +52,14 @@ class TableProtectionCheck:
             return None
         tables = list(filter(is_user_table, bare_names(updated) - self._usage.writes - self._declared))
         return messages.UPDATED_APART.reason(listed(tables)) if tables else None
+
+    def find_output_use(self, basis: Basis) -> OutputUse:
+        """A watched query cannot read the period's own rows, which change. A chunk may read those of any period."""
+        if tables_of(self._job.output) & bare_names(basis.watched_tables()):
+            return "watched"
+        if self._usage.reads & (self._usage.writes | self._declared):
+            return "read"
+        return "none" if self._usage.reads else "unknown"
 
     # The following methods run in the transaction of a discard, after the discard itself.
 

@@ -6,7 +6,8 @@ from ... import _messages as messages
 from ..._link.kafka import log
 from ..._reason import Reason
 from ..._wire import reason_of
-from ..checks import doctor, late_changes, paid_marks, readiness
+from ..checks import doctor, older_version, paid_marks, readiness, watched_digests
+from ..checks.table_protection import TableProtectionCheck
 from ..chunks import Work, call_function, require_boolean
 from ..output.output import Counts
 from ..result import totals_as_text
@@ -75,14 +76,27 @@ class CompletionTransaction:
         held, job, plan = self._held, self._held.job, self.plan
         if counts:
             plan = replace(plan, row_counts=counts)
-        if digests := late_changes.choose_digests(job, held.period, held.basis.watch_keys(), self._row.basis):
+        if digests := watched_digests.choose(job, held.period, held.basis.watch_keys(), self._row.basis):
             plan = replace(plan, watched_digests=digests)
         if job.totals:
             plan = replace(plan, totals=totals_as_text(call_function(job.totals, held.chunk_in(self._opened))))
-        plan = replace(plan, doctor_codes=doctor.find_codes(job, held.basis, held.record.note))
+        plan = replace(
+            plan,
+            doctor_codes=doctor.find_codes(job, held.basis, held.record.note, self._watches_current_rows(digests)),
+            older_version=older_version.describe(self._driver, job),
+        )
+        if job.seal_columns:
+            plan = replace(plan, output_use=TableProtectionCheck(job, held.record.note).find_output_use(held.basis))
         if job.release:
             plan = job.release.conclude(held.chunk_in(self._opened), plan)
         self.plan = plan
+
+    def _watches_current_rows(self, digests_of_period: dict[str, str]) -> bool:
+        """Whether a watched query is the same for each period, as one of rates is."""
+        held = self._held
+        if not held.job.calendar:
+            return held.basis.has_constant_watch()
+        return len(digests_of_period.keys() - {watched_digests.EARLIER_JOB}) < len(set(held.basis.watch_keys()))
 
     def _add_doubts(self, input_doubts: list[str]) -> None:
         held, warnings, plan = self._held, self._held.warnings, self.plan

@@ -49,9 +49,10 @@ class PeriodEnding:
         raise did_not_begin(str(held.run), reason)
 
     def _reports_after(self, plan: Plan) -> list[str]:
+        reports = [report for report in (plan.lost_marks, plan.older_version) if report]
         if plan.seal:  # Operators see a sealed period's doubts already, because those hold its release.
-            return [plan.lost_marks] if plan.lost_marks else []
-        reports = list(self._held.warnings.after_finish)
+            return reports
+        reports += self._held.warnings.after_finish
         if plan.started_over_blind:
             reports.append(messages.BLIND_START_OVER())
         return reports + plan.input_doubts

@@ -5,13 +5,16 @@ field to `Plan` and its key to `_KEYS`. `JobSpec.declare_in` fills the fields th
 """
 
 import json
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from ..._wire import Json, fields, parse_object
 from ..calendar import Period, zone_of
 from ..output.output import Counts
+from .late_note import LateNote
+
+OutputUse = Literal["watched", "read", "unknown", "none"]
 
 
 class SealColumns(NamedTuple):
@@ -96,6 +99,13 @@ class Plan:
     """The report that a redo has discarded rows that a Sender's `record` had changed."""
     transfers: Json | None = None
     """What a release has enqueued, as its result publishes it."""
+    output_use: OutputUse | None = None
+    """How a sealed period has read the tables that its job writes, in which earlier periods may have left amounts."""
+    older_version: str | None = None
+    """The report that a higher version has settled the period before this one."""
+
+    # Calls after the finish write this.
+    late: LateNote | None = None
 
     _stored: Json = field(default_factory=dict, repr=False, compare=False)
     """The JSON that the plan was read from. It may have members that only another client knows."""
@@ -115,6 +125,8 @@ class Plan:
             values["steps"] = [Step(*step) for step in steps]
         if columns := values.get("seal_columns"):
             values["seal_columns"] = SealColumns(*map(columns.get, SealColumns._fields))
+        if late := values.get("late"):
+            values["late"] = LateNote(**{name: late[name] for name in asdict(LateNote()) if name in late})
         return cls(**values, _stored=stored)
 
     def to_text(self) -> str:
@@ -183,8 +195,13 @@ _KEYS = {
     "transfers": "transfers",
     "lost_marks": "marks_lost",
     "doubts": "doubts",
+    "output_use": "output_use",
+    "older_version": "older_version",
+    "late": "late",
 }
 
 
 def _to_json(value: Any) -> Any:
+    if isinstance(value, LateNote):
+        return asdict(value)
     return fields(**value._asdict()) if isinstance(value, SealColumns) else value

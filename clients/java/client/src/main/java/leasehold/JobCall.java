@@ -47,6 +47,7 @@ import leasehold.internal.money.Release;
 import leasehold.internal.money.ReleaseApproval;
 import leasehold.internal.money.ReleasePreparation;
 import leasehold.internal.money.SealedLists;
+import leasehold.internal.text.Messages;
 
 /** The options of a job's call, for one period or a calendar's. Any number of hosts may make it any number of times. */
 public final class JobCall {
@@ -78,6 +79,7 @@ public final class JobCall {
     /** The sealed columns are the payee, the amount and any others. The list is null without a seal. */
     private List<String> sealed;
     private String currency;
+    private boolean holdsOnChange;
 
     JobCall(Leasehold client, String job, String period, JobCalendar calendar) {
         this.client = client;
@@ -155,6 +157,19 @@ public final class JobCall {
     /** Names the currency's column for the {@link #seal}. A payee then gets one transfer for each currency. */
     public JobCall currency(String column) {
         currency = column;
+        return this;
+    }
+
+    /**
+     * Makes a sealed period wait if its watched rows change before its release, until an operator has redone it or has
+     * dismissed the change. Call the job and the release on one client, so that the release compares the rows once more
+     * after the approval.
+     */
+    public JobCall holdOnChange() {
+        if (calendar == null) {
+            throw new IllegalStateException(Messages.HOLD_WITHOUT_CALENDAR.of("holdOnChange"));
+        }
+        holdsOnChange = true;
         return this;
     }
 
@@ -268,6 +283,11 @@ public final class JobCall {
         if (reads.isEmpty() && watches.isEmpty()) {
             throw new IllegalStateException("the job " + job + " must say what it depends on, with reads or watch");
         }
+        if (holdsOnChange) {
+            client.holdingJobs.put(kind + "/" + job, this);
+        } else {
+            client.holdingJobs.remove(kind + "/" + job);
+        }
         return execute(code, null);
     }
 
@@ -294,7 +314,8 @@ public final class JobCall {
         JobStore sealedJob = storeOf(client, application, database, kind, after);
         Outbox outbox = client.outbox(to);
         Reporter aboutSealedJob = (name, data) -> send(after + "/" + name, data);
-        var approval = new ReleaseApproval(Objects.requireNonNull(approved), aboutSealedJob);
+        var approval = new ReleaseApproval(Objects.requireNonNull(approved), aboutSealedJob,
+                name -> compareInput(sealedJob, name, aboutSealedJob));
         var release = new Release(releaseJob, sealedJob, outbox, to, client.backend.transferTables(), approval);
         return execute(release::work, release);
     }
@@ -311,6 +332,20 @@ public final class JobCall {
      */
     public Optional<SealedList> sealedList() {
         return Optional.ofNullable(SealedLists.read(storeOfResult(), client.backend.releasedTables(), period));
+    }
+
+    /** Repeats the watched queries of the job that this release follows, if a change would hold the period. */
+    private void compareInput(JobStore sealedJob, String periodName, Reporter reporter) {
+        JobCall earlier = client.holdingJobs.get(sealedJob.run());
+        Application.Job declared = client.application.findJob(kind, after);
+        if (earlier == null && declared != null && declared.holdingCall() != null) {
+            earlier = declared.holdingCall().get();
+        }
+        Long number = earlier == null ? null : earlier.calendar.periods.numberOf(periodName);
+        if (number != null && number >= 0) {
+            new LateChangeCheck(sealedJob, earlier.after, earlier.watches(), reporter)
+                    .compare(List.of(earlier.calendar.periods.period(number)));
+        }
     }
 
     private JobStore storeOfResult() {
@@ -370,6 +405,9 @@ public final class JobCall {
         if (currency != null && sealed == null) {
             throw new IllegalStateException("the job " + job + " names a currency, but no seal");
         }
+        if (holdsOnChange && sealed == null) {
+            throw new IllegalStateException("the job " + job + " has no seal: give holdOnChange to the sealed job");
+        }
         OutputEntry.check(output, kept, calendar != null, columnZone() != null);
         client.requireOpen();
         JobStore store = storeOf(client, application, database, kind, job);
@@ -425,7 +463,7 @@ public final class JobCall {
         BooleanSupplier isReady = ready == null ? null : () -> ready.test(periodOf(span));
         var schedule = new JobSpec.Schedule(inColumnZone, columnZone() != null, delay, after, isReady);
 
-        Supplier<List<String>> watchKeys = () -> watches().keysOf(span, calendar.periods.following(span));
+        Supplier<List<String>> watchKeys = () -> watches().keysOf(span);
         var basis = new BasisSpec(source(), replica, () -> typesOf(span), () -> queriesOf(span), watchKeys, exempt);
 
         SealColumns sealColumns = sealed == null ? null : SealColumns.of(output, sealed, currency);
@@ -481,7 +519,7 @@ public final class JobCall {
     }
 
     private LateChangeCheck.Watches watches() {
-        return new LateChangeCheck.Watches(source(), this::queriesOf);
+        return new LateChangeCheck.Watches(source(), this::queriesOf, calendar.periods, holdsOnChange);
     }
 
     private List<Query> queriesOf(PeriodSpan span) {

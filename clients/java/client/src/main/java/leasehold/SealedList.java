@@ -74,7 +74,7 @@ public record SealedList(String period, String seal, List<Payment> payments, Lis
         return payments instanceof ReviewedPayments reviewed ? reviewed.doubts : List.of();
     }
 
-    /** What else the approver should know, such as that chunks were not compared. They stop no release. */
+    /** What else the approver should know, such as that the input has changed since the seal. */
     public List<String> warnings() {
         return payments instanceof ReviewedPayments reviewed ? reviewed.warnings : List.of();
     }

@@ -150,6 +150,15 @@ final class Decisions {
         LeaseRow row = rows.get(label);
         String code = data.path("code").textValue();
         boolean mayWait = row == null || row.is("free");
+        if (row != null && data.has("again")) {
+            String change = data.path("reason").asText();
+            if (row.dismissedChanges.contains(change)) {
+                return row.answer("reported").put("dismissed_by", "test");
+            }
+            if (reports.getOrDefault(label, "").contains(change)) {
+                return row.answer("reported");
+            }
+        }
         if (code == null) {
             reports.remove(label);
         } else if (!List.of("unprepared", "lost", "new").contains(code) // the test gets the exception itself

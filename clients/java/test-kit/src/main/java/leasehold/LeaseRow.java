@@ -37,6 +37,8 @@ final class LeaseRow {
     /** The operators who have accepted a change for its next attempt, and dismissed its doubts. */
     String acceptedBy;
     String dismissedBy;
+    /** These are the reports of late changes that an operator has dismissed. */
+    String dismissedChanges = "";
     String traceparent;
     Basis earlier = Basis.NONE;
     Basis current = Basis.NONE;

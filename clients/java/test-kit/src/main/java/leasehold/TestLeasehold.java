@@ -187,6 +187,17 @@ public final class TestLeasehold implements AutoCloseable {
         }
     }
 
+    /** As {@code leasectl dismiss}, for the late changes that a finished period has reported. */
+    public void dismissChanges(String kind, String name) {
+        synchronized (backend) {
+            if (!row(kind, name).is("finished")) {
+                throw new IllegalStateException(kind + "/" + name + " has not finished");
+            }
+            row(kind, name).dismissedChanges += backend.decisions.reports.getOrDefault(kind + "/" + name, "");
+            backend.decisions.reports.remove(kind + "/" + name);
+        }
+    }
+
     /** As {@code leasectl dismiss --doubts}, for a finished period. */
     public void dismissDoubts(String kind, String name) {
         synchronized (backend) {

@@ -92,7 +92,7 @@ class ReleasesTest {
         payroll.client.job("send").after("pay").application(new Application() {
             @Override
             public Job findJob(String kind, String name) {
-                return new Job(KIND, null, this, JobCalendar.of(Every.MONTH, JUNE, "UTC").terms(null));
+                return new Job(KIND, null, this, JobCalendar.of(Every.MONTH, JUNE, "UTC").terms(null), null);
             }
         }).release("transfers", result -> true);
         assertEquals("ann=1", payroll.send());

@@ -5,6 +5,7 @@ import java.time.Clock;
 import java.time.Instant;
 import java.util.List;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import leasehold.CalendarPeriod;
 import leasehold.JobCalendar;
@@ -68,8 +69,12 @@ final class JobAttributes {
     }
 
     JobCall describe(MethodInvocation call) {
-        var attributes = new Attributes(beans, ANNOTATION, method, call);
-        Function<CalendarPeriod, Attributes> of = period -> new Attributes(beans, ANNOTATION, method, call)
+        return describe(call.getThis(), call.getArguments());
+    }
+
+    private JobCall describe(Object bean, Object[] arguments) {
+        var attributes = new Attributes(beans, ANNOTATION, method, bean, arguments);
+        Function<CalendarPeriod, Attributes> of = period -> new Attributes(beans, ANNOTATION, method, bean, arguments)
                 .offer("period", period.name()).offer("start", period.start()).offer("end", period.end());
         Leasehold client = beans.getBean(Leasehold.class);
         String name = attributes.evaluate(job.name()).toString();
@@ -90,6 +95,9 @@ final class JobAttributes {
                 .forEach(column -> options.currency(beans.resolveEmbeddedValue(column)));
         resolve(job.keep()).forEach(options::keep);
         resolve(job.exempt()).forEach(options::exempt);
+        if (holdsOnChange()) {
+            options.holdOnChange();
+        }
         if (job.allowEmpty()) {
             options.allowEmpty();
         }
@@ -116,9 +124,15 @@ final class JobAttributes {
     Application.Job outline() {
         var constants = new Attributes(beans, ANNOTATION, method, null, new Object[0]);
         boolean isConstant = hasCalendar() && !isExpression(job.first()) && !isExpression(job.zone());
+        boolean canCompare = holdsOnChange() && method.getParameterCount() == 0;
+        Supplier<JobCall> holdingCall = canCompare ? () -> describe(null, new Object[0]) : null;
         return new Application.Job(beans.resolveEmbeddedValue(job.kind()),
                 job.database().isEmpty() ? null : constants.database(job.database()), application(),
-                isConstant ? calendar(constants).terms(null) : null);
+                isConstant ? calendar(constants).terms(null) : null, holdingCall);
+    }
+
+    private boolean holdsOnChange() {
+        return Stream.of(job.seal()).anyMatch(Seal::holdOnChange);
     }
 
     private Application application() {

@@ -19,4 +19,7 @@ public @interface Seal {
 
     /** Further columns that must not change. */
     String[] also() default {};
+
+    /** See {@link leasehold.JobCall#holdOnChange}. */
+    boolean holdOnChange() default false;
 }

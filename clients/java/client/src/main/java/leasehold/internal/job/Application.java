@@ -1,7 +1,9 @@
 package leasehold.internal.job;
 
 import java.sql.Connection;
+import java.util.function.Supplier;
 import javax.sql.DataSource;
+import leasehold.JobCall;
 import leasehold.Run;
 import leasehold.RunBuilder;
 import leasehold.internal.job.store.JdbcTransactions;
@@ -14,8 +16,10 @@ public interface Application {
      *
      * @param database null if the job uses the client's database
      * @param terms null unless the job has a calendar that is known outside its calls
+     * @param holdingCall makes the job's call; null unless a late change holds its release
      */
-    record Job(String kind, DataSource database, Application application, CalendarCall.Terms terms) {}
+    record Job(String kind, DataSource database, Application application, CalendarCall.Terms terms,
+            Supplier<JobCall> holdingCall) {}
 
     /** Returns the sealed job with that name, or null if there is none or several. A kind of null stands for any. */
     default Job findJob(String kind, String name) {

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -12,6 +13,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import leasehold.JobOutcome;
 import leasehold.LeaseException;
 import leasehold.internal.basis.Digests;
@@ -20,6 +22,7 @@ import leasehold.internal.job.calendar.PeriodSpan;
 import leasehold.internal.job.checks.Reporter;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.RowState;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
@@ -75,6 +78,7 @@ public final class CalendarCall implements Reporter {
         if (storesTerms) {
             jobRow.storeTerms(terms);
         }
+        List<PeriodSpan> finishedBefore = findFinished();
         boolean hasFinishedAny = false;
         for (List<PeriodSpan> owed = findOwed(); !owed.isEmpty(); owed = findOwed()) {
             JobOutcome outcome = settleOldest(owed, settler);
@@ -83,6 +87,7 @@ public final class CalendarCall implements Reporter {
             }
             if (outcome == JobOutcome.FINISHED) {
                 hasFinishedAny = true;
+                compareAfterFinish(owed.get(0), finishedBefore, watches);
             } else if (outcome != JobOutcome.ALREADY_FINISHED) {
                 return outcome;
             }
@@ -97,7 +102,7 @@ public final class CalendarCall implements Reporter {
     public JsonNode send(String period, ObjectNode data) {
         String digest = digestOf(period, data.setAll(describeCalendar()));
         lastAnswer = coordinator.send(period, data);
-        if (jobRow.isReportDue(digest, clock.get())) {
+        if (!data.has("again") && jobRow.isReportDue(digest, clock.get())) {
             jobRow.noteReport(digest, clock.get());
         }
         return lastAnswer;
@@ -131,6 +136,7 @@ public final class CalendarCall implements Reporter {
             }
             if (gapOrOverlap != null && outcome == JobOutcome.FINISHED) {
                 Link.LOG.warn("{}{} has finished, but {}", prefix(), name, gapOrOverlap);
+                LateChangeCheck.storeChange(store.ofPeriod(name), Reason.plain(gapOrOverlap));
                 tryToReport(name, Code.CHANGED, gapOrOverlap);
             }
             return outcome;
@@ -240,14 +246,42 @@ public final class CalendarCall implements Reporter {
         }
     }
 
+    private List<PeriodSpan> findFinished() {
+        return calendar.due(clock.get()).filter(period -> is(period.name(), RowState.Period.FINISHED)).toList();
+    }
+
+    /** Compares what the usual search would miss: the period after a redo, or the one that is no longer recent. */
+    private void compareAfterFinish(PeriodSpan period, List<PeriodSpan> finishedBefore,
+            LateChangeCheck.Watches watches) {
+        List<PeriodSpan> finished = findFinished();
+        int own = finished.indexOf(period);
+        int other = own + 1 < finished.size() ? own + 1 : own - calendar.unit.recent;
+        if (other >= 0 && finishedBefore.contains(finished.get(other))) {
+            new LateChangeCheck(store, terms.after, watches, this).tryToCompare(finished.get(other));
+        }
+    }
+
     private void checkLateChanges(LateChangeCheck.Watches watches) {
-        List<PeriodSpan> finished =
-                calendar.due(clock.get()).filter(period -> is(period.name(), RowState.Period.FINISHED)).toList();
+        List<PeriodSpan> finished = findFinished();
         List<PeriodSpan> recent = finished.stream()
                 .skip(Math.max(0, finished.size() - calendar.unit.recent))
                 .filter(period -> !period.name().equals(justCompared))
                 .toList();
-        new LateChangeCheck(store, terms.after, watches, this).run(recent, jobRow, clock.get());
+        List<PeriodSpan> periods = Stream.concat(recent.stream(), readBeforeFirst(finished.size())).toList();
+        new LateChangeCheck(store, terms.after, watches, this).run(periods, jobRow, clock.get());
+    }
+
+    /** Returns the periods of an earlier calendar that are still recent, because this one has finished only few. */
+    private Stream<PeriodSpan> readBeforeFirst(int ownCount) {
+        if (ownCount >= calendar.unit.recent) {
+            return Stream.empty();
+        }
+        return recorded.keySet().stream()
+                .filter(name -> is(name, RowState.Period.FINISHED) && Calendar.daysOf(name) != null)
+                .filter(name -> Calendar.daysOf(name).first().isBefore(calendar.firstDay))
+                .sorted(Comparator.comparing(name -> Calendar.daysOf(name).first(), Comparator.reverseOrder()))
+                .limit(calendar.unit.recent - ownCount)
+                .map(name -> Plan.of(store.ofPeriod(name).readPeriod()).span(name));
     }
 
     private ObjectNode describeCalendar() {

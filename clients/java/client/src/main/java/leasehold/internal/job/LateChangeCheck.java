@@ -1,47 +1,46 @@
 package leasehold.internal.job;
 
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.function.Function;
 import javax.sql.DataSource;
-import leasehold.internal.basis.Digests;
-import leasehold.internal.basis.FastDigest;
 import leasehold.internal.basis.Query;
-import leasehold.internal.basis.Watch;
-import leasehold.internal.jdbc.Sources;
+import leasehold.internal.job.calendar.Calendar;
 import leasehold.internal.job.calendar.PeriodSpan;
 import leasehold.internal.job.checks.BasisDigests;
 import leasehold.internal.job.checks.Readiness;
 import leasehold.internal.job.checks.Reporter;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.LateNote;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.RowState;
 import leasehold.internal.link.Link;
 import leasehold.internal.text.Messages;
+import leasehold.internal.text.Reason;
 
 /**
- * Compares what a calendar job's latest finished periods have read with what is there now, and reports a difference.
+ * Finds changes of what a calendar job's finished periods have read, and keeps each until an operator answers it.
  *
  * @param earlierJob the job that this job follows, or null
  */
 public record LateChangeCheck(JobStore job, String earlierJob, Watches watches, Reporter reporter) {
     /** The job's watched queries, for any period. */
-    public record Watches(DataSource database, Function<PeriodSpan, List<Query>> queries) {
+    public record Watches(DataSource database, Function<PeriodSpan, List<Query>> queries, Calendar calendar,
+            boolean holdsOnChange) {
         /**
          * Returns each query's key for the plan. The key is null if the following period has the same query, because
          * such a query reads current rows, which are meant to change.
          */
-        public List<String> keysOf(PeriodSpan period, PeriodSpan following) {
-            List<String> shared = queries.apply(following).stream().map(LateChangeCheck::keyOf).toList();
+        public List<String> keysOf(PeriodSpan period) {
+            List<String> shared =
+                    queries.apply(calendar.following(period)).stream().map(WatchedDigests::keyOf).toList();
             return queries.apply(period).stream()
-                    .map(LateChangeCheck::keyOf)
+                    .map(WatchedDigests::keyOf)
                     .map(key -> shared.contains(key) ? null : key)
                     .toList();
         }
@@ -62,8 +61,7 @@ public record LateChangeCheck(JobStore job, String earlierJob, Watches watches, 
         }
         long began = Link.now();
         try {
-            Map<String, JobRow> rows = readRows(finished);
-            finished.forEach(period -> compare(period, rows));
+            compare(finished);
             long tookMs = Link.now() - began;
             if (tookMs > FREE_MS) {
                 jobRow.postponeComparison(now.getEpochSecond() + Math.min(PAUSE_FACTOR * tookMs / 1000, PAUSE_MAX_S));
@@ -71,6 +69,48 @@ public record LateChangeCheck(JobStore job, String earlierJob, Watches watches, 
         } catch (RuntimeException error) {
             Link.LOG.warn("{} cannot look for late changes to its finished periods: {}", job.run(), error.toString());
         }
+    }
+
+    /** Compares the period even during a pause. A failure is only logged. */
+    void tryToCompare(PeriodSpan period) {
+        try {
+            compare(List.of(period));
+        } catch (RuntimeException error) {
+            Link.LOG.warn("{} cannot look for late changes: {}", runOf(period), error.toString());
+        }
+    }
+
+    public void compare(List<PeriodSpan> periods) {
+        Map<String, JobRow> rows = readRows(periods);
+        periods.forEach(period -> comparePeriod(period, rows));
+    }
+
+    /** Keeps another finding about a finished period like a late change, so that the approver sees it too. */
+    static void storeChange(JobStore period, Reason change) {
+        JobRow row = period.readPeriod();
+        if (row != null && row.is(RowState.Period.FINISHED)) {
+            Plan plan = Plan.of(row);
+            String json = plan.withLate(plan.late().withChange(change)).toJson();
+            period.writeUnleased(row, row.next(RowState.Period.FINISHED, json));
+        }
+    }
+
+    /** Reports the period's unanswered changes, and stores the answers that the coordinator has. Returns the note. */
+    public static LateNote reportUnanswered(JobStore period, Reporter reporter) {
+        JobRow row = period.readPeriod();
+        Plan plan = Plan.of(row);
+        LateNote late = plan.late();
+        List<Reason> changes = late.unanswered();
+        for (Reason change : changes) {
+            String actor = reporter.reportChange(period.periodName(), change).path("dismissed_by").textValue();
+            if (actor != null) {
+                late = late.withAnswer(change, actor);
+            }
+        }
+        if (!late.unanswered().equals(changes) && row.is(RowState.Period.FINISHED)) {
+            period.writeUnleased(row, row.next(RowState.Period.FINISHED, plan.withLate(late).toJson()));
+        }
+        return late;
     }
 
     private Map<String, JobRow> readRows(List<PeriodSpan> periods) {
@@ -81,75 +121,60 @@ public record LateChangeCheck(JobStore job, String earlierJob, Watches watches, 
         return job.query(connection -> job.table().readPeriods(connection, runs));
     }
 
-    private void compare(PeriodSpan period, Map<String, JobRow> rows) {
+    private void comparePeriod(PeriodSpan period, Map<String, JobRow> rows) {
         JobRow row = rows.get(runOf(period));
-        Plan plan = Plan.of(row);
-        Map<String, String> digests = new LinkedHashMap<>(plan.watchedDigests());
-        if (digests.isEmpty() || !row.is(RowState.Period.FINISHED)) {
+        Plan stored = Plan.of(row);
+        if ((stored.watchedDigests().isEmpty() && stored.late().isEmpty()) || !row.is(RowState.Period.FINISHED)) {
             return;
         }
-        compareQueries(period, digests);
-        if (earlierJob != null) {
-            compareEarlierJob(period, rows.get(earlierRunOf(period)), digests);
+        // A change is stored before it is reported, so that the approver sees it while Kafka is unavailable too.
+        JobStore store = job.ofPeriod(period.name());
+        Plan plan = findChanges(period, row, rows.get(earlierRunOf(period)));
+        if (!plan.toJson().equals(stored.toJson())) {
+            store.writeUnleased(row, row.next(RowState.Period.FINISHED, plan.toJson()));
         }
-        if (!digests.equals(plan.watchedDigests())) {
-            // The new digests are stored, so that each change is reported once, and an operator's dismissal lasts.
-            JobRow next = row.next(RowState.Period.FINISHED, plan.withWatchedDigests(digests).toJson());
-            job.ofPeriod(period.name()).writeUnleased(row, next);
+        if (!plan.late().unanswered().isEmpty()) {
+            reportUnanswered(store, reporter);
         }
     }
 
-    private void compareQueries(PeriodSpan period, Map<String, String> digests) {
-        boolean hasChanged = false;
-        Set<String> tables = new TreeSet<>();
-        for (Query query : watches.queries.apply(period)) {
-            if (readAgain(runOf(period), query, digests)) {
-                Link.LOG.info("{}: the result of this watched query has changed: {}", runOf(period), query);
-                hasChanged = true;
-                tables.addAll(Sources.of(query.sql()));
+    private Plan findChanges(PeriodSpan period, JobRow row, JobRow earlier) {
+        Plan plan = Plan.of(row);
+        LateNote late = noteOf(row);
+        var digests = new WatchedDigests(runOf(period), watches, plan);
+        for (Reason change : Arrays.asList(digests.findChange(period), compareEarlierJob(earlier, digests.present))) {
+            if (change != null) {
+                Link.LOG.warn("{} has finished, but {}", runOf(period), change);
+                // The time tells this change from an earlier one with the same words.
+                Instant now = Instant.now().truncatedTo(ChronoUnit.MILLIS);
+                late = late.withChange(change.append(Messages.NOTICED_AT.of(now)));
             }
         }
-        if (hasChanged) {
-            report(period, Messages.LATE_ROWS.of(tables.isEmpty() ? "the database" : String.join(", ", tables)));
+        if (late.isEmpty() && digests.present.equals(plan.watchedDigests())) {
+            return plan;
         }
+        return plan.withWatchedDigests(digests.present)
+                .withLate(late.afterComparison(digests.former, watches.holdsOnChange));
     }
 
-    private void compareEarlierJob(PeriodSpan period, JobRow earlier, Map<String, String> digests) {
+    /** A client of 0.8.0 or earlier has reported a change once, and has then only replaced the digest. */
+    private static LateNote noteOf(JobRow row) {
+        Plan plan = Plan.of(row);
+        if (!plan.late().isEmpty() || BasisDigests.digestsIn(row.basis()).containsAll(plan.watchedDigests().values())) {
+            return plan.late();
+        }
+        Reason change = Messages.LATE_ROWS.reason("the database");
+        return plan.late().withChange(change).withAnswer(change, "");
+    }
+
+    private Reason compareEarlierJob(JobRow earlier, Map<String, String> digests) {
         String stored = digests.get(BasisDigests.EARLIER_JOB_KEY);
         String present = Readiness.digestOfFinish(earlier);
-        if (stored != null && present != null && !stored.equals(present)) {
-            digests.put(BasisDigests.EARLIER_JOB_KEY, present);
-            report(period, Messages.EARLIER_REDONE.of(earlierJob));
+        if (stored == null || present == null || stored.equals(present)) {
+            return null;
         }
-    }
-
-    /** Puts the query's present digest in the place of the stored one, and returns whether its result has changed. */
-    private boolean readAgain(String run, Query query, Map<String, String> digests) {
-        var watch = new Watch(query, watches.database, null, false);
-        String key = keyOf(query);
-        String stored = digests.get(key);
-        if (digests.containsKey(FastDigest.PREFIX + key)) {
-            stored = digests.remove(FastDigest.PREFIX + key);
-            watch.preferFastForm();
-        } else if (stored == null) {
-            return false;
-        }
-        String present = watch.digestNow();
-        digests.put(FastDigest.prefixOf(present) + key, present);
-        if (!FastDigest.prefixOf(present).equals(FastDigest.prefixOf(stored))) {
-            Link.LOG.warn("{}: {}, so only later changes will be reported", run, Messages.OTHER_DIGEST_FORM.of());
-            return false;
-        }
-        return !present.equals(stored) && !watch.hasWrappedDigest(stored);
-    }
-
-    private void report(PeriodSpan period, String reason) {
-        Link.LOG.warn("{} has finished, but {}", runOf(period), reason);
-        reporter.report(period.name(), Reporter.Code.CHANGED, reason);
-    }
-
-    private static String keyOf(Query query) {
-        return Digests.hash(query.sql() + "\n" + Arrays.deepToString(query.parameters()));
+        digests.put(BasisDigests.EARLIER_JOB_KEY, present);
+        return Messages.EARLIER_REDONE.reason(earlierJob);
     }
 
     private String runOf(PeriodSpan period) {

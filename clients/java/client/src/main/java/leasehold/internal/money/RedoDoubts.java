@@ -3,6 +3,7 @@ package leasehold.internal.money;
 import java.math.BigDecimal;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
@@ -21,17 +22,35 @@ import leasehold.internal.money.TransferTables.Due;
 import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
 
-/** Finds why the redo of a released period may pay the same money twice. rules/redos.txt has the rules. */
+/** Finds why the redo of a period may pay the same money twice. rules/redos.txt has the rules. */
 public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
     /** A doubt names only this many payments, so that it fits into a report. The sealed list has all of them. */
     private static final int NAMED_MAX = 2;
 
     @Override
     public List<Reason> findDoubts(Connection connection, JobStore period, Plan plan) throws SQLException {
+        if (plan.sealFault() != null) {
+            return List.of();
+        }
+        List<Reason> doubts = new ArrayList<>(comparePayments(connection, period, plan));
+        if (new BuiltOn(connection, period).isCorrected()) {
+            doubts.add(Messages.REDO_PAYS_CORRECTED.reason());
+        }
+        return doubts;
+    }
+
+    private List<Reason> comparePayments(Connection connection, JobStore period, Plan plan) throws SQLException {
         var released = new ReleasedPeriod(connection, period, tables);
         String releasedSeal = released.readSeal();
-        if (plan.sealFault() != null || releasedSeal == null || releasedSeal.equals(plan.seal())) {
+        if (plan.seal().equals(releasedSeal)) {
             return List.of();
+        }
+        List<BuiltOn.LaterPeriod> later = new BuiltOn(connection, period).readLaterPeriods(plan);
+        String watching = later.stream().filter(BuiltOn.LaterPeriod::hasWatched)
+                .map(other -> other.store().run()).findFirst().orElse(null);
+        if (releasedSeal == null) { // Without a release, nothing says what the earlier result has paid or carried.
+            return watching == null ? List.of()
+                    : List.of(Messages.REDO_PAYS_CARRIED.reason("its new amounts", watching));
         }
         SealedRows sealed = plan.sealedRows(connection, period);
         List<Due> list = Due.readAll(connection, sealed.amounts());
@@ -42,25 +61,36 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
         ReleasePreview preview = TransferBalance.previewOf(balances);
         Reason moved = findMoved(balances, preview);
         Reason overpayment = moved != null ? moved : findExcess(preview);
-        return Stream.of(overpayment, findCarried(released, sealed, preview)).filter(Objects::nonNull).toList();
+        Reason carried;
+        if (watching != null) {
+            List<Payment> gaining = findGaining(balances, preview);
+            carried = gaining.isEmpty() ? null : Messages.REDO_PAYS_CARRIED.reason(describe(gaining), watching);
+        } else {
+            carried = findCarried(released, later, preview);
+        }
+        return Stream.of(overpayment, carried).filter(Objects::nonNull).toList();
+    }
+
+    /** Returns the unpaid payments that are higher than in the latest release. */
+    private static List<Payment> findGaining(List<TransferBalance> balances, ReleasePreview preview) {
+        Set<Payment> raised = balances.stream()
+                .filter(balance -> balance.sealed().amount().compareTo(balance.released()) > 0)
+                .map(TransferBalance::sealed)
+                .collect(Collectors.toSet());
+        return Stream.concat(preview.toSend().stream(), preview.stopped().stream()).filter(raised::contains).toList();
     }
 
     /** Finds a paid payee who has left the list while an unpaid one gets more, as when two ids are merged. */
     private static Reason findMoved(List<TransferBalance> balances, ReleasePreview preview) {
         Set<String> remaining = new HashSet<>();
-        Set<Payment> raised = new HashSet<>();
         for (TransferBalance balance : balances) {
             if (balance.sealed().amount().signum() > 0) {
                 remaining.add(balance.sealed().payee());
             }
-            if (balance.sealed().amount().compareTo(balance.released()) > 0) {
-                raised.add(balance.sealed());
-            }
         }
         List<Payment> dropped =
                 preview.overpaid().stream().filter(payment -> !remaining.contains(payment.payee())).toList();
-        List<Payment> gaining =
-                Stream.concat(preview.toSend().stream(), preview.stopped().stream()).filter(raised::contains).toList();
+        List<Payment> gaining = findGaining(balances, preview);
         if (dropped.isEmpty() || gaining.isEmpty()) {
             return null;
         }
@@ -79,23 +109,18 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
         return null;
     }
 
-    /**
-     * Finds a payee who was released with 0, and whom a later period has paid, perhaps with the amount carried forward.
-     * A seller without sales has 0 too, so the doubt needs a sign of carrying: a condition in the sealed amount, such
-     * as a minimum, or a later period that is redone with this one.
-     */
-    private static Reason findCarried(ReleasedPeriod released, SealedRows sealed, ReleasePreview preview)
+    /** Finds a payee who was released with 0, and whom a later period has paid that may have read that row. */
+    private Reason findCarried(ReleasedPeriod released, List<BuiltOn.LaterPeriod> later, ReleasePreview preview)
             throws SQLException {
         List<Payment> candidates = releasedWithSign(released, 0, preview.added());
         if (candidates.isEmpty()) {
             return null;
         }
-        for (ReleasedPeriod later : released.readLater()) {
-            if (sealed.hasCondition() || later.isRedone()) {
-                List<Payment> carried = releasedWithSign(later, 1, candidates);
-                if (!carried.isEmpty()) {
-                    return Messages.REDO_PAYS_CARRIED.reason(describe(carried), later.store().run());
-                }
+        for (BuiltOn.LaterPeriod period : later) {
+            var other = new ReleasedPeriod(released.connection(), period.store(), tables);
+            List<Payment> carried = releasedWithSign(other, 1, candidates);
+            if (!carried.isEmpty()) {
+                return Messages.REDO_PAYS_CARRIED.reason(describe(carried), period.store().run());
             }
         }
         return null;

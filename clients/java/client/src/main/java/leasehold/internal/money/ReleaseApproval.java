@@ -2,9 +2,12 @@ package leasehold.internal.money;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import leasehold.PeriodResult;
+import leasehold.internal.job.LateChangeCheck;
 import leasehold.internal.job.checks.Reporter;
+import leasehold.internal.job.seal.SealedRows;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.RedoCheck;
@@ -16,8 +19,9 @@ import leasehold.internal.text.Reason;
  * must approve its result.
  *
  * @param reporter reports on the periods of the sealed job, and not on those of the release
+ * @param compareInput looks for late changes of the period with that name, if they would hold it
  */
-public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporter) {
+public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporter, Consumer<String> compareInput) {
     /** Returns why the release must wait, or null. */
     String findObstacle(JobStore sealedPeriod) {
         Plan plan = Plan.of(sealedPeriod.readPeriod());
@@ -33,9 +37,23 @@ public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporte
             return Messages.RELEASE_IN_DOUBT.of(sealedPeriod.run());
         }
         if (!approved.test(plan.toResult(period))) {
-            return Messages.AWAITING_APPROVAL.of(sealedPeriod.run(), plan.seal());
+            return explainMissingApproval(sealedPeriod, plan);
         }
-        return null;
+        // This comes after the approval was read, so that it finds each change from before the approval.
+        compareInput.accept(period);
+        boolean isHeld = LateChangeCheck.reportUnanswered(sealedPeriod, reporter).holdsRelease();
+        return isHeld ? Messages.RELEASE_OUTDATED.of(sealedPeriod.run()) : null;
+    }
+
+    /** Rows that differ from the seal give the approver no list, so the period would wait for good. */
+    private static String explainMissingApproval(JobStore sealedPeriod, Plan plan) {
+        return sealedPeriod.query(connection -> {
+            SealedRows rows = plan.sealedRows(connection, sealedPeriod);
+            if (plan.isSealChecked() && !rows.digest(rows.amounts()).equals(plan.seal())) {
+                return Messages.PAYOUTS_EDITED.of(sealedPeriod.run(), rows.table);
+            }
+            return Messages.AWAITING_APPROVAL.of(sealedPeriod.run(), plan.seal());
+        });
     }
 
     /**
@@ -47,15 +65,14 @@ public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporte
         List<Reason> doubts = sealedPeriod.query(connection -> check.findDoubts(connection, sealedPeriod, plan));
         List<String> knownCodes = plan.doubts().stream().map(Reason::code).toList();
         List<Reason> newDoubts = doubts.stream().filter(doubt -> !knownCodes.contains(doubt.code())).toList();
-        if (newDoubts.isEmpty()) {
-            return null;
-        }
         String period = sealedPeriod.periodName();
-        Reason reason = Messages.REDO_IN_DOUBT.reason(newDoubts.get(0));
-        if (!areDoubtsDismissed(reporter.report(period, Reporter.Code.BLOCKED, reason.toString()))) {
-            return Messages.RELEASE_IN_DOUBT.reason(sealedPeriod.run()).append("; " + reason.text()).toString();
+        for (Reason doubt : newDoubts) {
+            Reason reason = Messages.REDO_IN_DOUBT.reason(doubt);
+            if (!areDoubtsDismissed(reporter.report(period, Reporter.Code.BLOCKED, reason.toString()))) {
+                return Messages.RELEASE_IN_DOUBT.reason(sealedPeriod.run()).append("; " + reason.text()).toString();
+            }
+            reporter.reportNoObstacle(period); // This takes the report back.
         }
-        reporter.reportNoObstacle(period); // This takes the report back.
         return null;
     }
 

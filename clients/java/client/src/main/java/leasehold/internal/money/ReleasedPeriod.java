@@ -37,23 +37,6 @@ record ReleasedPeriod(Connection connection, JobStore store, ReleasedTables tabl
         return tables.readAmounts(connection, store.run());
     }
 
-    /** Tells whether the period has been started over since its latest release, and does not have that seal again. */
-    boolean isRedone() throws SQLException {
-        String seal = readSeal();
-        return seal != null && !seal.equals(Plan.of(store.readPeriod(connection)).seal());
-    }
-
-    /** Returns the job's later periods that have been released, in order. */
-    List<ReleasedPeriod> readLater() throws SQLException {
-        JobStore job = store.ofRun(store.job());
-        Set<String> released = store.table().readFinished(connection, job.ofReleaseNote().run() + "/").keySet();
-        return released.stream()
-                .filter(period -> period.compareTo(store.periodName()) > 0)
-                .sorted()
-                .map(period -> new ReleasedPeriod(connection, job.ofPeriod(period), tables))
-                .toList();
-    }
-
     /** Returns a balance for each transfer that is in the sealed list or has a record, in the order of their keys. */
     List<TransferBalance> readBalances(Plan plan, List<Due> sealedList) throws SQLException {
         Map<String, BigDecimal> sealed = ReleasedTables.amountsByKey(sealedList);

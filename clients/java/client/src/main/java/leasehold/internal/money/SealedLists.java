@@ -41,9 +41,14 @@ public final class SealedLists {
         List<Payment> positives = all.stream().filter(payment -> payment.amount().signum() > 0).toList();
         List<Payment> negatives = all.stream().filter(payment -> payment.amount().signum() < 0).toList();
         List<String> doubts = plan.toResult(period).doubts();
-        List<String> warnings =
-                plan.hasUncomparedCommits() ? List.of(Messages.UNCOMPARED_COMMITS.of(job.run())) : List.of();
-        return new SealedList(period, plan.seal(), positives, negatives, preview, doubts, warnings);
+        List<String> warnings = new ArrayList<>(plan.late().toWarnings());
+        if (plan.olderVersion() != null) {
+            warnings.add(plan.olderVersion().toString());
+        }
+        if (plan.hasUncomparedCommits()) {
+            warnings.add(Messages.UNCOMPARED_COMMITS.of(job.run()));
+        }
+        return new SealedList(period, plan.seal(), positives, negatives, preview, doubts, List.copyOf(warnings));
     }
 
     static void requireSeal(String run, Plan plan) {

@@ -22,6 +22,8 @@ public interface Messages {
     Message ZONE_MISMATCH = new Message("zone_mismatch", "{0}");
     Message PROTECTION_UNCHECKED = new Message("protection_unchecked", "it could not tell whether the tables that it reads are protected; its log says why");
     Message LATE_ROWS = new Message("late_rows", "the rows that it read from {0} have changed since");
+    Message QUERY_CHANGED = new Message("late_rows", "a deployment has changed its watched query of {0}, and the new one gives another result, so rows may have changed");
+    Message OLDER_VERSION = new Message("older_version", "version {0} of the job has computed it, after version {1} had computed {2}");
     Message EARLIER_REDONE = new Message("earlier_redone", "the period of the job {0} has changed since");
     Message INPUT_CHANGED = new Message("input_changed", "the job {0} finished with {1} rows in {2}, and this job found {3}");
     Message BLIND_START_OVER = new Message("blind_start_over", "it started over, and could not see which tables its chunks had written. Whatever its discard has left, such as a balance, was written twice: check that. Its log says how to let the job see that on this server");
@@ -48,7 +50,10 @@ public interface Messages {
     Message AWAITING_APPROVAL = new Message("awaiting_approval", "the result of {0} is not approved; its seal is {1}");
     Message RELEASE_IN_DOUBT = new Message("release_in_doubt", "{0} has doubts: redo it if its amounts are wrong, or else confirm them with leasectl dismiss --doubts");
     Message REDO_OVERPAYS = new Message("redo_overpays", "its redo would send {0}, although it has paid too much already: {1}. If that is the same money, it leaves twice");
-    Message REDO_PAYS_CARRIED = new Message("redo_pays_carried", "its redo would send {0}, who had 0 before and got money from {1}. If that period has carried the amount forward, it leaves twice");
+    Message REDO_PAYS_CARRIED = new Message("redo_pays_carried", "its redo would send {0}, and {1} may have built on its earlier output. If that period has carried the amount forward, it leaves twice");
+    Message REDO_PAYS_CORRECTED = new Message("redo_pays_corrected", "it was redone after an operator had answered a change of it with a correction. The redo includes that change, so it counts twice until the correction is reversed");
+    Message RELEASE_OUTDATED = new Message("release_outdated", "the input of {0} has changed since its seal: redo it, or book the differences and dismiss the change");
+    Message PAYOUTS_EDITED = new Message("payouts_edited", "nobody can approve {0}, because its rows in {1} have changed since they were sealed");
     Message REDO_IN_DOUBT = new Message("redo_in_doubt", "no money is released, because {0}");
     Message PAID_MARKS_LOST = new Message("paid_marks_lost", "its redo has replaced the rows of {0} that the Sender's record had changed, so paid payees may look unpaid there. Pay nobody from those rows");
     Message UNSENDABLE = new Message("unsendable", "{0} {1}. Correct the job or its input, and redo the period");
@@ -95,7 +100,7 @@ public interface Messages {
     Message TABLES_UNSEEN = new Message("tables_unseen", "{0} cannot see which tables its chunks use, so it will not report one that is unprotected{1}");
     Message NO_OUTPUT = new Message("no_output", "{0} declares no output, so it cannot notice rows that other code has written, or start over by itself");
     Message NO_CHECK = new Message("no_check", "{0} seals a period that no check has compared with a control total");
-    Message UNCOMPARED_COMMITS = new Message("uncompared_commits", "{0} has no guard, and committed some chunks without comparing its watched queries. If a value was changed and changed back meanwhile, some amounts may come from the temporary value");
+    Message UNCOMPARED_COMMITS = new Message("uncompared_commits", "{0} has no guard on rows that it watches, and committed some chunks without comparing its watched queries. If a value was changed and changed back meanwhile, some amounts may come from the temporary value");
     Message NO_QUARANTINE = new Message("no_quarantine", "the deleter of {0} has no quarantine, so a file is lost at once if its check misses a reference");
     Message MARKED_TO_DISCARD = new Message(null, "an operator or an earlier attempt has marked its output to be discarded");
     Message CHANGED_WHILE_RUNNING = new Message(null, "what it reads changed while its chunks ran");
@@ -124,6 +129,10 @@ public interface Messages {
     Message KEEP_INVALID = new Message(null, "invalid keep {0}: name a table of the output, as in payout WHERE status = 'PAID'");
     Message SEAL_WITHOUT_OUTPUT = new Message(null, "a seal covers a job's declared output, so the job needs output");
     Message SEAL_INVALID = new Message(null, "a seal needs a payee and an amount, which are different columns");
+    Message HOLD_WITHOUT_CALENDAR = new Message(null, "{0} needs a calendar, because only a job with one looks for late changes");
+    Message NOTICED_AT = new Message(null, " (noticed at {0})");
+    Message CHANGE_UNANSWERED = new Message(null, "The period has finished, but {0}. These amounts do not make up for that");
+    Message CHANGE_ANSWERED = new Message(null, "The period has finished, but {0}. {1} has answered that a later period makes up any difference");
     Message CANNOT_RELEASE = new Message(null, "it cannot be released, because it {0}");
     Message AMOUNT_OF_OTHERS = new Message(null, "has an amount that adds up the rows of other payees: seal SUM(amount), without a window or a subquery");
     Message PAYEE_MISSING = new Message(null, "has a row without a payee, or with one that is no text; its amount is {0}");
@@ -210,5 +219,5 @@ public interface Messages {
     Message NAME_INVALID = new Message(null, "invalid name {0}: use 1 to {1} bytes of UTF-8 without control characters");
     Message INPUT_CACHED = new Message(null, "a cache keeps the old value beyond its attempt, such as {0} or a field. Read the value anew in each attempt");
     Message INPUT_UNPROTECTED = new Message(null, "{0} is neither guarded nor watched, so the job does not notice the edit. Add its guard's type to reads, or watch it. If it is guarded already, name it in the rehearsal's guarded; if it never changes, in the job's exempt");
-    java.util.Set<String> CODES = java.util.Set.of("amount_negative", "awaiting_approval", "basis_changed", "blind_start_over", "check_failed", "clock_ahead", "column_not_indexed", "column_unchecked", "copies_remain", "default_not_kept", "deletes_at_once", "django_cleanup", "django_untested", "earlier_closed", "earlier_redone", "file_archived", "file_lost", "finished_in_copy", "foreign_rows", "input_changed", "items_skipped", "keys_differ", "late_rows", "must_keep", "name_taken", "no_approval", "no_calendar", "no_check", "no_outbox", "no_outbox_possible", "no_output", "no_quarantine", "not_from_outbox", "orphans_in_doubt", "outbox_denied", "outbox_held", "outside_chunks", "paid_marks_lost", "payee_changed", "period_respelled", "position_repeats", "protection_unchecked", "quarantine_off", "read_in_replica", "receipt_unusable", "record_left_over", "record_lost", "record_outdated", "redo_in_doubt", "redo_overpays", "redo_pays_carried", "release_in_doubt", "replay_differs", "rows_uncompared", "sent_by_earlier_code", "step_failed", "storage_by_row", "store_down", "store_unfit", "successor_missing", "tables_unseen", "thumbnails_stay", "too_late", "too_many_periods", "transfer_differs", "transfer_refused", "transfer_returned", "transfer_undecided", "uncompared_commits", "undiscarded_write", "unprotected_read", "unsendable", "updated_apart", "watched_in_name_only", "writer_repeats", "wrong_store", "zone_changed", "zone_mismatch");
+    java.util.Set<String> CODES = java.util.Set.of("amount_negative", "awaiting_approval", "basis_changed", "blind_start_over", "check_failed", "clock_ahead", "column_not_indexed", "column_unchecked", "copies_remain", "default_not_kept", "deletes_at_once", "django_cleanup", "django_untested", "earlier_closed", "earlier_redone", "file_archived", "file_lost", "finished_in_copy", "foreign_rows", "input_changed", "items_skipped", "keys_differ", "late_rows", "must_keep", "name_taken", "no_approval", "no_calendar", "no_check", "no_outbox", "no_outbox_possible", "no_output", "no_quarantine", "not_from_outbox", "older_version", "orphans_in_doubt", "outbox_denied", "outbox_held", "outside_chunks", "paid_marks_lost", "payee_changed", "payouts_edited", "period_respelled", "position_repeats", "protection_unchecked", "quarantine_off", "read_in_replica", "receipt_unusable", "record_left_over", "record_lost", "record_outdated", "redo_in_doubt", "redo_overpays", "redo_pays_carried", "redo_pays_corrected", "release_in_doubt", "release_outdated", "replay_differs", "rows_uncompared", "sent_by_earlier_code", "step_failed", "storage_by_row", "store_down", "store_unfit", "successor_missing", "tables_unseen", "thumbnails_stay", "too_late", "too_many_periods", "transfer_differs", "transfer_refused", "transfer_returned", "transfer_undecided", "uncompared_commits", "undiscarded_write", "unprotected_read", "unsendable", "updated_apart", "watched_in_name_only", "writer_repeats", "wrong_store", "zone_changed", "zone_mismatch");
 }

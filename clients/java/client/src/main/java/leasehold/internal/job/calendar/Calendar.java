@@ -145,8 +145,10 @@ public final class Calendar {
         return new PeriodSpan(spelling.format.apply(day), day.atStartOfDay(zone), dayAfter.atStartOfDay(zone));
     }
 
+    /** A period of an earlier calendar is followed by this one's first. */
     public PeriodSpan following(PeriodSpan period) {
-        return period(numberOf(period.name()) + 1);
+        Long number = numberOf(period.name());
+        return period(number == null ? 0 : number + 1);
     }
 
     /** Returns the periods that have ended at least the delay ago, oldest first. */

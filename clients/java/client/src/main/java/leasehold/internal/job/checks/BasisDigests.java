@@ -92,6 +92,12 @@ public final class BasisDigests {
         return digests;
     }
 
+    /** Reads the version that {@link #text} has written. The text may be null. */
+    static int versionIn(String storedBasis) {
+        String[] parts = Objects.toString(storedBasis, "").split(" v");
+        return parts.length > 1 ? Integer.parseInt(parts[1]) : 0;
+    }
+
     /** Reads what {@link #text} has written, without the version. The text may be null. */
     public static List<String> digestsIn(String storedBasis) {
         return Stream.of(Objects.toString(storedBasis, "").split(" ")).filter(word -> !word.startsWith("v")).toList();

@@ -2,6 +2,7 @@ package leasehold.internal.job.checks;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -64,6 +65,11 @@ final class ReplicaReadCheck {
         } catch (SQLException error) { // The query itself will meet the same error.
             Link.LOG.debug("cannot tell where a query goes: {}", error.getMessage());
         }
+    }
+
+    /** Tells whether a query outside the job's own transactions has named one of the tables. */
+    boolean hasNamedAny(Set<String> tables) {
+        return wordsByLocation.values().stream().anyMatch(words -> !Collections.disjoint(words, tables));
     }
 
     /** Describes the protected tables that were read elsewhere, or returns null. */

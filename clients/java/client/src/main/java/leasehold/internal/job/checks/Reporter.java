@@ -23,6 +23,11 @@ public interface Reporter {
         return send(period, dataOf(code, reason));
     }
 
+    /** Reports a change that may have been reported before. The answer says if an operator has dismissed it. */
+    default JsonNode reportChange(String period, Reason change) {
+        return send(period, dataOf(Code.CHANGED, change.toString()).put("again", true));
+    }
+
     /** Reports that nothing holds the period up, which takes an earlier report back. */
     default JsonNode reportNoObstacle(String period) {
         return send(period, Wire.object());

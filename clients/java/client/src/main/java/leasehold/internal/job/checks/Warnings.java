@@ -2,6 +2,7 @@ package leasehold.internal.job.checks;
 
 import java.sql.Connection;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -12,6 +13,7 @@ import leasehold.LeaseException;
 import leasehold.internal.attempt.TimeParameter;
 import leasehold.internal.job.output.TableUsage;
 import leasehold.internal.job.store.HeldPeriod;
+import leasehold.internal.job.store.Plan;
 import leasehold.internal.link.Link;
 import leasehold.internal.text.Messages;
 import leasehold.internal.text.Reason;
@@ -72,6 +74,20 @@ public final class Warnings {
     /** Notes a query that the code is about to run outside the job's own transactions. */
     public void noteReadOutside(Connection connection, String sql) {
         replicaReads.note(connection, sql);
+    }
+
+    /** A watched query cannot read the period's own rows, which change. The code may read those of any period. */
+    public Plan.OutputUse findOutputUse(TableUsage usage) {
+        Set<String> tables = new TreeSet<>(held.spec().output().tables());
+        if (!Collections.disjoint(tables, held.spec().basis().watchedTables())) {
+            return Plan.OutputUse.WATCHED;
+        }
+        tables.addAll(usage.writes());
+        tables.addAll(held.spec().basis().exemptTables());
+        if (!Collections.disjoint(tables, usage.reads()) || replicaReads.hasNamedAny(tables)) {
+            return Plan.OutputUse.READ;
+        }
+        return usage.reads().isEmpty() ? Plan.OutputUse.UNKNOWN : Plan.OutputUse.NONE;
     }
 
     /** Notes a time without a zone that the code has passed to a statement. */

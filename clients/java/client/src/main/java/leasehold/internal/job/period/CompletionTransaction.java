@@ -6,7 +6,9 @@ import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import leasehold.BasisChangedException;
+import leasehold.internal.job.checks.OlderVersionCheck;
 import leasehold.internal.job.checks.PaidMarksCheck;
 import leasehold.internal.job.checks.Readiness;
 import leasehold.internal.job.output.TableUsage;
@@ -15,6 +17,7 @@ import leasehold.internal.job.rules.PeriodDecision.Action;
 import leasehold.internal.job.rules.PeriodDecision.Fact;
 import leasehold.internal.job.seal.SealFaults;
 import leasehold.internal.job.seal.SealedRows;
+import leasehold.internal.job.spec.BasisSpec;
 import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
@@ -78,8 +81,12 @@ final class CompletionTransaction {
         transaction.flush();
         plan = plan.withRowCounts(counts)
                 .withTotals(totals)
+                .withOlderVersion(OlderVersionCheck.find(connection, store, spec))
                 .withDoctorCodes(findDoctorCodes())
                 .withWatchedDigests(work.basis.toCompareLater(record.period.basis()));
+        if (spec.hasSeal()) {
+            plan = plan.withOutputUse(work.warnings.findOutputUse(work.tables()));
+        }
         plan = addDoubts(connection, plan, doubts);
         if (spec.isRelease()) {
             plan = plan.withTransfers(spec.release().summarize(connection, spec.period().name()));
@@ -153,7 +160,7 @@ final class CompletionTransaction {
             Link.LOG.info(Messages.NO_CHECK.of(store.job()));
             codes.add(Messages.NO_CHECK.code());
         }
-        if (record.sumNotes().uncompared() && spec.basis().onlyWatches()) {
+        if (record.sumNotes().uncompared() && (spec.basis().onlyWatches() || watchesCurrentRows())) {
             Link.LOG.info(Messages.UNCOMPARED_COMMITS.of(store.job()));
             codes.add(Messages.UNCOMPARED_COMMITS.code());
         }
@@ -161,6 +168,15 @@ final class CompletionTransaction {
             codes.add(Messages.TABLES_UNSEEN.code());
         }
         return codes;
+    }
+
+    /** Tells whether a watched query is the same for each period, as one of rates is. */
+    private boolean watchesCurrentRows() {
+        if (spec.hasCalendar()) {
+            return spec.basis().watchKeys().get().stream().anyMatch(Objects::isNull);
+        }
+        return spec.basis().watches().get().stream()
+                .anyMatch(query -> query.parameters().length == 0 && !BasisSpec.wordsOf(query.sql()).contains("where"));
     }
 
     /**

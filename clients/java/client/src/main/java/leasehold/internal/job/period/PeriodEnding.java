@@ -2,6 +2,7 @@ package leasehold.internal.job.period;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import leasehold.JobOutcome;
@@ -98,10 +99,12 @@ record PeriodEnding(PeriodCall call, Run run, RunAttempt runAttempt) {
 
     /** Like a late change, each is listed until an operator has dealt with it. A sealed result lists its own doubts. */
     private static List<Reason> reportsAfterFinish(Plan plan, List<Reason> unreportedDoubts) {
+        List<Reason> reports = new ArrayList<>();
+        Stream.of(plan.lostMarks(), plan.olderVersion()).filter(Objects::nonNull).forEach(reports::add);
         if (plan.seal() != null) {
-            return Stream.ofNullable(plan.lostMarks()).toList();
+            return reports;
         }
-        List<Reason> reports = new ArrayList<>(unreportedDoubts);
+        reports.addAll(unreportedDoubts);
         if (plan.startedOverBlind()) {
             reports.add(Messages.BLIND_START_OVER.reason());
         }

@@ -96,11 +96,6 @@ public final class SealedRows {
         return isAggregate;
     }
 
-    /** Tells whether the amount depends on a condition, such as a minimum. */
-    public boolean hasCondition() {
-        return new AmountFormula(amount).hasCondition();
-    }
-
     /** Returns SQL that lists each key and amount as text. */
     String listing() throws SQLException {
         if (listing == null) {

@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import leasehold.PeriodResult;
 import leasehold.internal.job.calendar.PeriodSpan;
@@ -34,6 +35,9 @@ import leasehold.internal.text.Reason;
  * does not know.
  */
 public final class Plan {
+    /** How a sealed period has read the tables that its job writes, in which earlier periods may have left amounts. */
+    public enum OutputUse { WATCHED, READ, UNKNOWN, NONE }
+
     public static final Plan EMPTY = new Plan(Wire.object());
 
     private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ssxxx");
@@ -67,7 +71,8 @@ public final class Plan {
     /** Records the declaration, and drops any earlier seal. The fences are those of the period's row. */
     public Plan withSpec(JobSpec spec, String fences) {
         ObjectNode next = json.deepCopy();
-        next.remove(List.of("output", "after", "strict", "sealing", "seal", "seal_checked", "unsendable"));
+        next.remove(List.of("output", "after", "strict", "sealing", "seal", "seal_checked", "unsendable",
+                "older_version"));
         next.put("since", Long.parseLong(firstOf(fences)));
         next.put("version", spec.version());
         if (spec.output().isDeclared()) {
@@ -243,7 +248,7 @@ public final class Plan {
         return with("watched", digests);
     }
 
-    /** Tells whether a job without a guard has committed chunks without comparing its watched queries. */
+    /** Tells whether a job that watches current rows has committed chunks without comparing them. */
     public boolean hasUncomparedCommits() {
         return StoredJson.textsIn(json.path("lacks")).contains(Messages.UNCOMPARED_COMMITS.code());
     }
@@ -293,6 +298,34 @@ public final class Plan {
 
     public Plan withLostMarks(Reason report) {
         return report == null ? this : with("marks_lost", report.toString());
+    }
+
+    /** Returns null if the period is unfinished, or if an earlier client has finished it. */
+    public OutputUse outputUse() {
+        String stored = json.path("output_use").textValue();
+        return stored == null ? null : OutputUse.valueOf(stored.toUpperCase(Locale.ROOT));
+    }
+
+    public Plan withOutputUse(OutputUse use) {
+        return with("output_use", use.name().toLowerCase(Locale.ROOT));
+    }
+
+    /** Returns the report that a higher version has settled the period before this one, or null. */
+    public Reason olderVersion() {
+        return json.has("older_version") ? Reason.parse(json.get("older_version").asText()) : null;
+    }
+
+    public Plan withOlderVersion(Reason report) {
+        return report == null ? this : with("older_version", report.toString());
+    }
+
+    /** Returns what the calls after the finish have found. */
+    public LateNote late() {
+        return new LateNote(json.path("late"));
+    }
+
+    public Plan withLate(LateNote late) {
+        return with("late", late.toJson());
     }
 
     /** Records what a release has enqueued. The sums of its transfers become the period's totals. */
