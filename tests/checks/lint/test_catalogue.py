@@ -62,6 +62,7 @@ def test_python_exception__gets_the_reason_of_a_finding():
 
 def test_choices__are_all_offered_and_all_known():
     view = (ROOT / "sql/views/R__views_runs.sql").read_text(encoding="utf-8")
+    view += (ROOT / "sql/functions/runs/R__remedies.sql").read_text(encoding="utf-8")
     offered = {name for names in re.findall(r"'\{([a-z_,]+)\}'", view) for name in names.split(",")} - {
         "seal",
         "doubts",

@@ -197,11 +197,11 @@ class CalendarCall:
 
     def _compare_after_finish(self, number: int, finished_before: list[int]) -> None:
         """Compares what the usual search would miss: the period after a redo, or the one that is no longer recent."""
+        if not callable(self._job.watch):
+            return
         later = [other for other in finished_before if other > number]
         no_longer_recent = self._numbers_in(PeriodState.FINISHED)[: -self._calendar._recent]
         numbers = [other for other in later[:1] or no_longer_recent[-1:] if other in finished_before]
-        if not callable(self._job.watch):
-            return
         try:
             check = LateChangeCheck(self._job, self._transactions, self._report)
             check.compare([self._calendar._period(other) for other in numbers])

@@ -57,7 +57,8 @@ class ReleaseApproval:
         job = holding_jobs.get(self._sealed_job)
         if job and job.calendar and (number := job.calendar._number(period)) is not None and number >= 0:
             LateChangeCheck(job, transactions, self._report_on).compare([job.calendar._period(number)])
-        late = report_unanswered(JobStore(f"{self._sealed_job}/{period}"), period, transactions, self._report_on)
+        store = JobStore(f"{self._sealed_job}/{period}")
+        late = report_unanswered(store, period, transactions, self._report_on, is_release=True)
         return late.holds and bool(late.unanswered)
 
     def _find_late_doubt(self, period: str, plan: Plan, transactions: Transactions) -> Reason | None:

@@ -82,11 +82,14 @@ def store_change(store: JobStore, transactions: Transactions, change: Reason) ->
         store.replace(transactions, row, PeriodState.FINISHED, replace(row.plan, late=late).to_text())
 
 
-def report_unanswered(store: JobStore, period: str, transactions: Transactions, report: Report) -> LateNote:
+def report_unanswered(
+    store: JobStore, period: str, transactions: Transactions, report: Report, *, is_release: bool = False
+) -> LateNote:
     """Reports the period's unanswered changes, and stores the answers that the coordinator has. Returns the note."""
     row = store.read_period(transactions)
-    late = stored = row.plan.late or LateNote()
-    for change in stored.unanswered:
+    stored = row.plan.late or LateNote()
+    late = stored.before_release() if is_release else stored
+    for change in late.unanswered:
         answer = report(period, {"code": "changed", "reason": str(change), "again": True})
         if "dismissed_by" in answer:
             late = late.with_answer(change, answer["dismissed_by"])

@@ -34,6 +34,12 @@ class LateNote:
     def with_answer(self, change: Reason, actor: str) -> "LateNote":
         return replace(self, answers=self.answers | {change.code or "": actor}, corrected=True)
 
+    def before_release(self) -> "LateNote":
+        """A change that would hold the release needs a known answer, so an operator is asked again."""
+        if not self.holds:
+            return self
+        return replace(self, answers={code: actor for code, actor in self.answers.items() if actor})
+
     def to_warnings(self) -> list[str]:
         warnings = []
         for code, text in self.changes.items():

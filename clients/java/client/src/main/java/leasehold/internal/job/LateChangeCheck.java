@@ -96,10 +96,10 @@ public record LateChangeCheck(JobStore job, String earlierJob, Watches watches, 
     }
 
     /** Reports the period's unanswered changes, and stores the answers that the coordinator has. Returns the note. */
-    public static LateNote reportUnanswered(JobStore period, Reporter reporter) {
+    public static LateNote reportUnanswered(JobStore period, Reporter reporter, boolean isRelease) {
         JobRow row = period.readPeriod();
         Plan plan = Plan.of(row);
-        LateNote late = plan.late();
+        LateNote late = isRelease ? plan.late().beforeRelease() : plan.late();
         List<Reason> changes = late.unanswered();
         for (Reason change : changes) {
             String actor = reporter.reportChange(period.periodName(), change).path("dismissed_by").textValue();
@@ -134,7 +134,7 @@ public record LateChangeCheck(JobStore job, String earlierJob, Watches watches, 
             store.writeUnleased(row, row.next(RowState.Period.FINISHED, plan.toJson()));
         }
         if (!plan.late().unanswered().isEmpty()) {
-            reportUnanswered(store, reporter);
+            reportUnanswered(store, reporter, false);
         }
     }
 

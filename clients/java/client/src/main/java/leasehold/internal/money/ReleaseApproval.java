@@ -41,7 +41,7 @@ public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporte
         }
         // This comes after the approval was read, so that it finds each change from before the approval.
         compareInput.accept(period);
-        boolean isHeld = LateChangeCheck.reportUnanswered(sealedPeriod, reporter).holdsRelease();
+        boolean isHeld = LateChangeCheck.reportUnanswered(sealedPeriod, reporter, true).holdsRelease();
         return isHeld ? Messages.RELEASE_OUTDATED.of(sealedPeriod.run()) : null;
     }
 

@@ -56,6 +56,17 @@ public final class LateNote {
         return new LateNote(next);
     }
 
+    /** A change that would hold the release needs a known answer, so an operator is asked again. */
+    public LateNote beforeRelease() {
+        ObjectNode next = json.deepCopy();
+        for (Reason change : changes()) {
+            if (json.path("holds").asBoolean() && json.path("answers").path(keyOf(change)).asText().isEmpty()) {
+                next.withObject("/answers").remove(keyOf(change));
+            }
+        }
+        return new LateNote(next);
+    }
+
     public List<String> toWarnings() {
         List<String> warnings = new ArrayList<>();
         for (Reason change : changes()) {
