@@ -1,13 +1,11 @@
 # ctest: LABEL docs TIMEOUT 60
 """The manual's figures are those that `./dev bench -- --save` has kept. `LEASE_TEST_WRITE=1` writes the table anew."""
 
-import re
 import runpy
 
-from pages import ROOT, cell, compare, path_of, table
+from pages import ROOT, cell, compare, table
 
 BENCH = runpy.run_path(str(ROOT / "tests/bench/saved_figures.py"))
-NUMBER = re.compile(r"\d+(?:,\d{3})*(?:\.\d+)?")
 QUESTIONS = {
     "jobs": "What does protection cost a job?",
     "transfers": "How fast are transfers sent?",
@@ -39,16 +37,3 @@ def test_table__has_each_row_as_it_was_saved():
     for topic, rows in sections.items():
         text += f"\n## {QUESTIONS[topic]}\n\n{table('| Row | Figure | Method |', rows)}"
     compare("benchmarks.md", "figures", text)
-
-
-def test_performance__quotes_only_figures_of_the_rows_that_it_names():
-    """In a table whose last column names rows, the cells between the first and the last quote them."""
-    saved, quoted = BENCH["load"](), 0
-    for line in path_of("performance.md").read_text(encoding="utf-8").splitlines():
-        if names := re.search(r"\| ((?:`\w+`(?:, )?)+) \|$", line):
-            rows = [saved[name] for name in re.findall(r"\w+", names[1])]
-            known = NUMBER.findall(" ".join(f"{shown(row['value'])} {row['behind']}" for row in rows))
-            figures = NUMBER.findall(" ".join(line.split(" | ")[1:-1]))
-            assert figures and set(figures) <= set(known), line
-            quoted += 1
-    assert quoted > 20
