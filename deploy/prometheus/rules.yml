@@ -60,7 +60,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: lease.state has been incomplete for {{ $value | humanizeDuration }}
-          description: A rebuild of lease.state has not ended after ten minutes. Topic gates admit nothing until it has, and those of version 0.5.0 or older can admit stale fences.
+          description: A rebuild of lease.state has not ended after ten minutes. Topic gates admit nothing until it has.
           runbook: '"leasectl stuck" shows how many leases are written. If that does not rise, search for "relay stepped down" in the coordinators'' logs, and check that they all have the current release.'
       - alert: LeaseholdPartitionLeaderless
         expr: max(lease_partitions_leaderless) > 0

@@ -175,7 +175,7 @@ const struct cli_command command_dlq_replay = {
         "the reason. Needs the role lease_operator and write access to the topics.\n",
     .examples =
         "$ leasectl dlq replay --code unknown_type --topic settlement.events --since 2h --dry-run\n"
-        "  lists the dead letters that would be dropped\n"
+        "  lists the dead letters that would be replayed\n"
         "$ leasectl dlq replay --code unknown_type --since 2h --rate 10 --actor ann --reason 'the kind is there now'\n"
         "  replays ten per second\n"
         "$ leasectl dlq replay 4711 --actor ann --reason 'the coordinator is newer now'\n"
