@@ -7,6 +7,8 @@ import datetime
 import pytest
 
 from earnings_search import EarningsSearch, random_steps
+from leasectl import YES
+from operators import Operator
 from outboxes import app_on
 from shop_deployment import ShopDeployment
 
@@ -82,12 +84,17 @@ def test_weeks_become_months__and_the_last_weeks_balance_and_late_sale_are_paid(
             sell(day, amount)
         shop.change_calendar("week", "2026-W22")
         call_on("2026-06-01")
-        shop.call("approve", "2026-W22", shop.call("read_list", "2026-W22")["seal"])
-        call_on("2026-06-02")
         shop.change_calendar("month", "2026-06")
         sell("2026-05-29", 50)
         call_on("2026-07-01")
         (change,) = shop.ctl("stuck", "--problem", "late_change", "-o", "json").json
         shop.book_differences(change["subject"].rpartition("/")[2])
+        Operator(shop, {}).follow(change, "dismiss").check(YES)
         call_on("2026-08-01")
+        for period in ("2026-06", "2026-07", "2026-W22"):
+            shop.call("approve", period, shop.call("read_list", period)["seal"])
+        call_on("2026-08-02")
+        call_on("2026-08-03")
+        assert sorted(float(payment["amount"]) for payment in shop.read_statement()) == [2050, 2700]
+        assert shop.ctl("jobs", "settlement/send-royalties/2026-W22", "-o", "json").json[0]["outcome"] == "finished"
         assert shop.app.query("SELECT amount, carried FROM payout ORDER BY id") == [(0, 700), (2700, 0), (2050, 0)]

@@ -6,6 +6,7 @@ from .._wire import Json
 from .calendar import Calendar
 from .store import job_table
 from .store.calendar_row import CalendarNote, calendar_of
+from .store.job_row import PeriodState
 from .store.job_store import JobStore
 from .transactions import Transactions
 
@@ -28,11 +29,28 @@ def find(
         raise LeaseError(messages.KIND_AMBIGUOUS.reason(release, " and ".join(sorted(terms_by_kind)), job))
     kind, terms = terms_by_kind.popitem()
     own_note = notes.get(f"{kind}/{release}")
+    if first is None and own_note and own_note.terms and own_note.terms["every"] != terms["every"]:
+        # The job's periods have a new length. The release follows once it has sent those of the old length.
+        old, new = calendar_of(own_note.terms, own_note.terms["first"]), calendar_of(terms, terms["first"])
+        if old._first_day < new._first_day:
+            unsent = _read_unsent(transactions, f"{kind}/{job}", f"{kind}/{release}")
+            numbers = [number for number in map(old._number, unsent) if number is not None and number >= 0]
+            return kind, old if any(old._period(number).start < new._period(0).start for number in numbers) else new
     if first := choose_first(first, own_note, terms["first"]):
         return kind, calendar_of(terms, first)
     if own_note and own_note.terms:
         raise LeaseError(messages.FIRST_LATER.reason(job, terms["first"], release, own_note.terms["first"]))
     raise LeaseError(messages.FIRST_UNKNOWN.reason(release))
+
+
+def _read_unsent(transactions: Transactions, job: str, release: str) -> list[str]:
+    """Returns the periods that the job has finished, and that the release has neither finished nor closed."""
+    released = job_table.read_period_states(transactions, release)
+    return [
+        name
+        for name, state in job_table.read_period_states(transactions, job).items()
+        if state is PeriodState.FINISHED and released.get(name) not in (PeriodState.FINISHED, PeriodState.CLOSED)
+    ]
 
 
 def choose_first(given: str | None, own_note: CalendarNote | None, first_of_job: str) -> str | None:

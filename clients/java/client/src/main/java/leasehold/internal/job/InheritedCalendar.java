@@ -3,11 +3,14 @@ package leasehold.internal.job;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import leasehold.internal.job.calendar.Calendar;
 import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.RowState;
 import leasehold.internal.job.store.StoredJson;
 import leasehold.internal.link.Wire;
 import leasehold.internal.text.Messages;
@@ -29,6 +32,20 @@ public record InheritedCalendar(String kind, CalendarCall.Terms terms) {
         JsonNode terms = declared != null ? toJson(declared) : rows.get(kind + "/" + request.sealedJob).get("terms");
         JsonNode releaseRow = rows.get(kind + "/" + request.release);
         String jobsFirst = terms.path("first").asText();
+        if (request.first == null && releaseRow != null && storedFirst(releaseRow) != null) {
+            CalendarCall.Terms old = fromJson(releaseRow.get("terms"), storedFirst(releaseRow), request.sealedJob);
+            CalendarCall.Terms present = fromJson(terms, jobsFirst, request.sealedJob);
+            boolean hasNewLength = old.calendar().unit != present.calendar().unit;
+            if (hasNewLength && old.calendar().firstDay.isBefore(present.calendar().firstDay)) {
+                // The release follows the job once it has sent the periods of the old length.
+                boolean owesOld = readUnsent(store, kind, request).stream()
+                        .map(old.calendar()::numberOf)
+                        .filter(number -> number != null && number >= 0)
+                        .map(old.calendar()::period)
+                        .anyMatch(period -> period.start().isBefore(present.calendar().period(0).start()));
+                return new InheritedCalendar(kind, owesOld ? old : present);
+            }
+        }
         String first = firstOf(request.first, releaseRow, jobsFirst);
         if (first != null) {
             return new InheritedCalendar(kind, fromJson(terms, first, request.sealedJob));
@@ -77,6 +94,20 @@ public record InheritedCalendar(String kind, CalendarCall.Terms terms) {
         Duration lateAfter = Duration.ofMillis(stored.path("late_ms").asLong());
         Integer catchUp = stored.has("catch_up") ? Integer.valueOf(stored.get("catch_up").asInt()) : null;
         return new CalendarCall.Terms(calendar, lateAfter, catchUp, sealedJob);
+    }
+
+    /** Returns the periods that the job has finished, and that the release has neither finished nor closed. */
+    private static Set<String> readUnsent(JobStore store, String kind, Request request) {
+        return store.query(connection -> {
+            String sealedJob = kind + "/" + request.sealedJob + "/";
+            Set<String> unsent = new HashSet<>(store.table().readFinished(connection, sealedJob).keySet());
+            store.table().readStates(connection, kind + "/" + request.release + "/").forEach((name, row) -> {
+                if (row.is(RowState.Period.FINISHED) || row.is(RowState.Period.CLOSED)) {
+                    unsent.remove(name);
+                }
+            });
+            return unsent;
+        });
     }
 
     private static String storedFirst(JsonNode row) {
