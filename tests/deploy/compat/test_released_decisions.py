@@ -17,7 +17,7 @@ def month_before(count):
     return f"{year}-{month + 1:02}"
 
 
-# The months are named for their late change at the upgrade. Only the first has been released by then.
+# The months are named for what becomes of their late change. Only the first is released before the upgrade.
 MONTHS = DISMISSED, LISTED, REDONE = [month_before(count) for count in (3, 2, 1)]
 
 
@@ -54,7 +54,7 @@ def changed_months(site, program):
 
 
 def await_paid(site, months):
-    expected = {f"{month}/ann/KRW": [70] for month in months}
+    expected = {f"{month}/ann/KRW": [75 if month == REDONE else 70] for month in months}
     eventually(lambda: site.bank.received("settlement/monthly/") == expected, 60)
 
 

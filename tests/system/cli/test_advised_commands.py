@@ -17,7 +17,8 @@ HOLES = {
     "earlier_run": "settlement/compute/2026-06",
     "job": "settlement/pay",
     "despite": " --despite send",
-    "finding": " --finding late_rows",
+    "finding": " --finding late_rows --seen 5f0c91ae",
+    "doubts": " --doubts --seen 5f0c91ae",
     "who": "--actor NAME --reason TEXT",
     "safe_command": "leasectl jobs",
 }

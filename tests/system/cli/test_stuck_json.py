@@ -182,10 +182,11 @@ def test_stuck__prints_each_choice_under_its_problem(reader):
     assert lines[1].startswith("late_change  settlement/fees/4") and lines[1].endswith(
         "it has finished, but a cause  late_change"
     )
-    assert [line.strip() for line in lines[2:]] == [
-        "once you have booked the difference as a correction that the next period pays:",
+    assert [re.sub("--seen [0-9a-f]{8}", "--seen TOKEN", line.strip()) for line in lines[2:]] == [
+        "once you have booked each payee's difference as a correction that a later period pays:",
         "leasectl dismiss settlement/fees/4" + WHO,
-        "if it is wrong as a whole, and the job's discard undoes all that it wrote; "
+        "if it is wrong as a whole or none of its money has left, "
+        "and the job's discard undoes all that it wrote; "
         "this DESTROYS the period's output, "
         "at the job's next call:",
         "leasectl start-over settlement/fees/4 --discard --app-database URL" + WHO,
