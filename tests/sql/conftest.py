@@ -4,6 +4,7 @@ import os
 import pytest
 
 import rules
+import templates
 from harness import Database, GivenPostgres
 
 
@@ -21,7 +22,7 @@ def fixture_server():
 @pytest.fixture(scope="session", name="template")
 def fixture_template(server):
     database = server.create_database("lease_sql_template")
-    rules.install(database)
+    templates.install(database, rules.installed_files(), rules.install)
     yield database
     database.drop()
 

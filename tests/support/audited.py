@@ -19,7 +19,7 @@ def audited_place(request, postgres, kafka, build, area, statements=()):
     # Closing a place drops every login that its server object has made, so this one gets its own.
     server = GivenPostgres(postgres.conninfo())
     with contextlib.closing(Place(server, kafka, build, folder_of(request, build, area))) as place:
-        place.ctl("migrate")
+        place.copy_schema()
         for statement in statements:
             place.database.query(statement)
         small_topics(place).coordinator().start()

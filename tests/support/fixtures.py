@@ -90,13 +90,15 @@ def bare_place(postgres, kafka, build, folder):
 @pytest.fixture
 def place(bare_place):
     """A place with tables and topics."""
-    return bare_place.prepare()
+    bare_place.copy_schema()
+    bare_place.ctl("topics", "--apply")
+    return bare_place
 
 
 @pytest.fixture
 def small_place(bare_place):
     """The same with topics of few partitions, for tests to which their number is nothing: a second less for each."""
-    bare_place.ctl("migrate")
+    bare_place.copy_schema()
     return small_topics(bare_place)
 
 

@@ -278,10 +278,14 @@ def sql_files(folder=os.path.join(ROOT, "sql")):
     return [str(path) for path in versioned + sorted(pathlib.Path(folder).rglob("R__*.sql"), key=lambda path: path.stem)]
 
 
+def installed_files():
+    return [os.path.join(ROOT, "coordinator/cli/setup/queries/history_create.sql"), *sql_files()]
+
+
 def install(database):
     """Applies sql/ to a new database, file by file, each in a transaction."""
     connection = psycopg2.connect(database.conninfo)
-    for path in [os.path.join(ROOT, "coordinator/cli/setup/queries/history_create.sql"), *sql_files()]:
+    for path in installed_files():
         with open(path, encoding="utf-8") as file, connection.cursor() as cursor:
             cursor.execute(file.read())
         connection.commit()

@@ -52,7 +52,7 @@ NAMES = [
 @pytest.fixture(scope="module")
 def stage(request, postgres, kafka, build):
     place = harness.Place(postgres, kafka, build, folder_of(request, build))
-    place.ctl("migrate")
+    place.copy_schema()
     yield Stage(small_topics(place), console=f"127.0.0.1:{harness.free_port()}", console_token=TOKEN)
     place.close()
 

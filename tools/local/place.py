@@ -13,6 +13,7 @@ from confluent_kafka import KafkaException
 from confluent_kafka.admin import NewTopic
 
 import sanitizers
+import templates
 from events import Events
 from processes import Child, free_port
 from topics import Reader, ends_of
@@ -74,6 +75,11 @@ class Place:
         if "LEASE_TOKEN_KEY" in os.environ or "LEASE_TOKEN_KEY_FILE" in os.environ:
             return {"token_key": os.environ.get("LEASE_TOKEN_KEY"), "token_key_file": os.environ.get("LEASE_TOKEN_KEY_FILE")}
         return {}
+
+    def copy_schema(self) -> None:
+        """Replaces the database with a copy of a migrated one. Whatever it held is lost, so call this first."""
+        templates.install(self.database, [self.program("leasectl")],
+                          lambda template: self.ctl("migrate", database=template.conninfo))
 
     def prepare(self):
         """Tables and topics."""

@@ -24,6 +24,7 @@ import tempfile
 import time
 
 import application
+import templates
 from kafka import GivenKafka, Kafka
 from place import Place
 from postgres import SCRAM, Database, GivenPostgres, Postgres
@@ -189,7 +190,11 @@ def run_on_system(options):
     authentication = SCRAM if options.bench else "md5"
     with temporary_folder(in_memory=not options.bench) as folder:
         with System(folder, options.broker, options.database, not options.bench, options.parts, authentication) as system:
-            code = run_command(options.command, system.environment(options.build))
+            try:
+                code = run_command(options.command, system.environment(options.build))
+            finally:
+                if system.postgres and not system.postgres.is_throwaway:
+                    templates.drop_all(system.postgres)
             if code != 0:
                 system.keep_logs()
             return code

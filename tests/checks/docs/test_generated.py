@@ -60,7 +60,7 @@ def explanation(page, block, name, column):
 
 
 def test_tables_of_the_database__are_told(bare_place):
-    bare_place.ctl("migrate")
+    bare_place.copy_schema()
     database = bare_place.database
     rows = database.query("SELECT outcome, is_refusal FROM lease.outcomes ORDER BY precedence")
     compare("events.md", "outcomes", table("| Outcome | Class | Meaning |", [(f"`{outcome}`", "refusal" if refused else "done", explanation("events.md", "outcomes", outcome, 2))

@@ -21,7 +21,7 @@ LONG_FETCH = {
 def place(request, postgres, kafka, build):
     place = Place(postgres, kafka, build, folder_of(request, build))
     try:
-        place.ctl("migrate")
+        place.copy_schema()
         small_topics(place, partitions=8).coordinator().start()
         yield place
     finally:

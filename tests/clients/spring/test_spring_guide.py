@@ -54,7 +54,7 @@ def boot(request):
 @pytest.fixture(scope="module")
 def place(request, boot, postgres, kafka, build):  # noqa: F811
     with closing(Place(postgres, kafka, build, folder_of(request, build))) as place:
-        place.ctl("migrate")
+        place.copy_schema()
         small_topics(place).coordinator().start()
         yield place
 

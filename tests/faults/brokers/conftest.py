@@ -24,7 +24,7 @@ def fixture_bare_wide_place(postgres, cluster, build, folder):
     """A place on the cluster that has tables and no topics yet."""
     cluster.heal()
     place = Place(postgres, cluster, build, folder)
-    place.ctl("migrate")
+    place.copy_schema()
     yield place
     cluster.heal()
     place.close()

@@ -80,7 +80,7 @@ class Scene:
         self.fault = None         # what is armed
         self.seen = 0             # lines in the subject's log before it was armed
         self.place = Place(postgres, kafka, build, folder)
-        self.place.ctl("migrate")
+        self.place.copy_schema()
         small_topics(self.place, PARTITIONS)
         self.books = None
 

@@ -99,7 +99,7 @@ def files_of(sections, section, key):
 def place(request, postgres, kafka, build):
     """It has no coordinator, so that a kind can be deleted."""
     with contextlib.closing(Place(postgres, kafka, build, folder_of(request, build))) as place:
-        place.ctl("migrate")
+        place.copy_schema()
         yield place
 
 

@@ -22,7 +22,7 @@ SELECT 'f' || n, CASE WHEN n < 7 THEN 'IN_PROGRESS' ELSE 'DONE' END, '/a/f' || n
 @pytest.fixture(scope="module")
 def stage(postgres, kafka, build, tmp_path_factory):
     place = harness.Place(postgres, kafka, build, tmp_path_factory.mktemp("cases"))
-    place.ctl("migrate")
+    place.copy_schema()
     small_topics(place)
     stage = Stage(place, lanes=1)
     place.database.query(OLD)

@@ -12,7 +12,7 @@ AHEAD_NUMBER, AHEAD_FENCE = 700, 2**32 + 77
 
 @pytest.fixture
 def place(bare_place):
-    bare_place.ctl("migrate")
+    bare_place.copy_schema()
     return small_topics(bare_place)
 
 

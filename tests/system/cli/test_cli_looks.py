@@ -49,7 +49,7 @@ def fitting(report, rows):
 def fixture_stage(postgres, kafka, build, tmp_path_factory):
     """A run over contract 42 and file 1, by a real coordinator; another that waits for contract 42."""
     place = harness.Place(postgres, kafka, build, tmp_path_factory.mktemp("looks"))
-    place.ctl("migrate")
+    place.copy_schema()
     small_topics(place)
     place.database.query(TABLES)
     stage = Stage(place)
@@ -284,7 +284,7 @@ TROUBLE = f"""
 def fixture_troubled(postgres, kafka, build, tmp_path_factory):
     """A database full of trouble, put there by hand, and nobody who would deal with it."""
     place = harness.Place(postgres, kafka, build, tmp_path_factory.mktemp("troubled"))
-    place.ctl("migrate")
+    place.copy_schema()
     place.database.query(TABLES + "ALTER TABLE public.contract DISABLE TRIGGER lease_guard_edit;" + TROUBLE)
     yield place
     place.close()

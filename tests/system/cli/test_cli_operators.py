@@ -23,7 +23,7 @@ LONG_MS = 3600000
 def stage(postgres, kafka, build, tmp_path_factory):
     """One kind is not there yet, so that its commands become dead letters."""
     place = harness.Place(postgres, kafka, build, tmp_path_factory.mktemp("operators"))
-    place.ctl("migrate")
+    place.copy_schema()
     small_topics(place)
     place.database.query("CREATE TABLE kind_later AS SELECT * FROM lease.kind WHERE kind = 'delivery'")
     place.database.query("DELETE FROM lease.kind WHERE kind = 'delivery'")

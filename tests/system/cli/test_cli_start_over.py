@@ -33,7 +33,7 @@ one_server = pytest.mark.parametrize("shop", ["postgresql"], indirect=True)
 def stage(request, postgres, kafka, build):
     place = Place(postgres, kafka, build, folder_of(request, build))
     try:
-        place.ctl("migrate")
+        place.copy_schema()
         small_topics(place, 1)
         yield Stage(place, lanes=1, survey_interval_ms=200)
     finally:

@@ -22,7 +22,7 @@ SEND = ("--wait", "120", *JSON)
 @pytest.fixture(scope="module")
 def stage(postgres: Any, kafka: Any, build: str, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stage]:
     place = harness.Place(postgres, kafka, build, tmp_path_factory.mktemp("items"))
-    place.ctl("migrate")
+    place.copy_schema()
     small_topics(place)
     place.database.query("UPDATE lease.kind SET bundle_max = 100 WHERE kind = 'delivery'")
     yield Stage(place, lanes=1)

@@ -134,7 +134,7 @@ def released_part(rows):
 
 @pytest.fixture
 def reader(bare_place):
-    bare_place.ctl("migrate")
+    bare_place.copy_schema()
     fail_runs(bare_place)
     bare_place.database.query(TROUBLE)
     return Leasectl.of(bare_place, database=bare_place.database.login("lease_reader"))

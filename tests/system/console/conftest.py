@@ -39,7 +39,7 @@ def tell_a_story(stage):
 @pytest.fixture(scope="module")
 def stage(request, postgres, kafka, build):
     place = harness.Place(postgres, kafka, build, folder_of(request, build))
-    place.ctl("migrate")
+    place.copy_schema()
     small_topics(place)
     stage = Stage(place, lanes=1, console=f"127.0.0.1:{harness.free_port()}", console_token=TOKEN, console_names=",".join(NAMES))
     place.database.query(OLD, (CASES,))

@@ -86,7 +86,7 @@ def release_april(lane):
 def stage(request, postgres, kafka, build):
     place = harness.Place(postgres, kafka, build, folder_of(request, build))
     request.addfinalizer(place.close)
-    place.ctl("migrate")
+    place.copy_schema()
     small_topics(place)
     with contextlib.closing(rules.Lane(place.database.conninfo)) as lane:
         settle_the_past(lane)

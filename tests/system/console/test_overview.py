@@ -68,7 +68,7 @@ def fail_jobs(lane):
 def stage(request, postgres, kafka, build):
     place = harness.Place(postgres, kafka, build, folder_of(request, build))
     request.addfinalizer(place.close)
-    place.ctl("migrate")
+    place.copy_schema()
     small_topics(place)
     stage = Stage(place, lanes=1, console=f"127.0.0.1:{harness.free_port()}", console_token=TOKEN)
     stage.when_empty = Console(stage.coordinator).ask("/").text

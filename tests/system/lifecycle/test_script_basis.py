@@ -30,7 +30,7 @@ REFUSED = (psycopg2.Error, pymysql.Error)
 def stage(request, postgres, kafka, build):
     place = Place(postgres, kafka, build, folder_of(request, build))
     try:
-        place.ctl("migrate")
+        place.copy_schema()
         small_topics(place, 1)
         yield Stage(place, lanes=1)
     finally:

@@ -26,7 +26,7 @@ GENERATION = ("--", "printenv", "LEASEHOLD_GENERATION")
 def stage(request, postgres, kafka, build):
     place = Place(postgres, kafka, build, folder_of(request, build))
     try:
-        place.ctl("migrate")
+        place.copy_schema()
         small_topics(place, 1)
         place.make_topics(["single.events", "bundled.events"], 1)
         place.ctl("kind", "add", "single", "--mode", "pool", "--attempts", 1)

@@ -30,7 +30,7 @@ class Office:
 def fixture_office_of_file(postgres, kafka, build, request):
     place = harness.Place(postgres, kafka, build, folder_of(request, build))
     try:
-        place.ctl("migrate")
+        place.copy_schema()
         small_topics(place)
         place.coordinator().start()
         yield Office(place)
