@@ -11,6 +11,7 @@ from kafka import JVM_QUICK, jars
 from place import Place
 from probe import Probes
 from processes import run
+from python_client import compiled_client
 
 LANGUAGES = ("c", "python", "java")
 
@@ -59,6 +60,6 @@ class ClientProbes(Probes):
             classpath = f"{java_probe(self.program, self.program)}:{java_library(self.library)}:{dependencies()}"
             return ["env", f"DATABASE={jdbc_url(database)}", *JAVA, *JVM_QUICK, "-cp", classpath, "ClientProbe"]
         if self.language == "python":
-            settings = [f"DATABASE={database}", f"PYTHONPATH={self.library}/clients/python/src"]
+            settings = [f"DATABASE={database}", f"PYTHONPATH={compiled_client(self.library)}"]
             return ["env", *settings, sys.executable, "-B", str(probe_of(self.program, "client_probe.py"))]
         return list(self.system.command(c_program))

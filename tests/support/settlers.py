@@ -9,6 +9,7 @@ from client_probes import compile_java, dependencies, java_library
 from java_client import JAVA, ROOT, jdbc_url
 from kafka import JVM_QUICK, jars
 from leasectl import Leasectl
+from python_client import compiled_client
 
 CLIENTS = ("java", "python", "leasectl")
 CHANGED = 65
@@ -28,7 +29,7 @@ class Settler:
     def settle(self, client, name, chunks, ending="finish", resource="", watch=""):
         """Pays the chunks up to that number, then finishes, fails or crashes. Returns the exit status."""
         words = [name, resource, watch, str(chunks), ending]
-        environment = self.ctl.environment | {"PYTHONPATH": f"{self.tree}/clients/python/src"}
+        environment = self.ctl.environment | {"PYTHONPATH": str(compiled_client(self.tree))}
         if client == "python":
             command = [sys.executable, "-B", PROGRAMS / "settle.py", *words]
         elif client == "java":

@@ -16,6 +16,7 @@ from cache import cached
 from java_client import ROOT
 from leasectl import Leasectl
 from processes import run
+from python_client import compiled_client
 from shops import shop_on
 
 PROJECT = Path(__file__).parent / "project"
@@ -41,7 +42,7 @@ def python_with(django):
 
     return [
         "env",
-        f"PYTHONPATH={ROOT}/clients/python/src",
+        f"PYTHONPATH={compiled_client()}",
         cached(f"with-django-{django}", install) / "bin/python",
         "-B",
     ]

@@ -17,9 +17,9 @@ from applications import python_environment
 from emulators import emulated, programs
 from file_histories import Search
 from file_service import HOSTS, IS_NO_PURGE, WAITS, spring_host
-from java_client import ROOT
 from outboxes import app_on
 from pages import snippet
+from python_client import compiled_client
 from shops import mysql_shop, postgresql_shop
 from spring_builds import join
 from waiting import eventually
@@ -69,7 +69,7 @@ def django(shop, _folder, environment):
     settings = {key.upper(): value for key, value in shop.login.items()}
     settings |= {"ENGINE": f"django.db.backends.{shop.dialect}", "NAME": shop.login["database"]}
     cloud = programs().parent.glob("lib/*/site-packages") if "ADDRESS" in environment else ()
-    environment |= {"DATABASE": json.dumps(settings), "PYTHONPATH": join([ROOT / "clients/python/src", *cloud])}
+    environment |= {"DATABASE": json.dumps(settings), "PYTHONPATH": join([compiled_client(), *cloud])}
     environment["PAGE_SETTINGS"] = snippet("cleanup-django.md", "settings")
     return [python_environment() / "bin/python", "-B", HOSTS / "histories.py"]
 

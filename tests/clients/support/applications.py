@@ -31,6 +31,7 @@ from java_client import JAVA, ROOT, jdbc_url
 from kafka import JVM_QUICK
 from probe import Probes
 from processes import run
+from python_client import compiled_client
 from spring_builds import payouts_classpath
 
 SOURCES = Path(__file__).resolve().parents[1] / "attempts"
@@ -59,7 +60,7 @@ def python_environment():
 
 
 def python(tree=ROOT):
-    return ["env", f"PYTHONPATH={tree}/clients/python/src", python_environment() / "bin/python", "-B"]
+    return ["env", f"PYTHONPATH={compiled_client(tree)}", python_environment() / "bin/python", "-B"]
 
 
 def parse(script):

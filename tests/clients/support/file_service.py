@@ -16,11 +16,12 @@ from pathlib import Path
 from adopters import apply_pages
 from applications import python_environment
 from cache import cached
-from java_client import JAVA, ROOT
+from java_client import JAVA
 from kafka import JVM_QUICK, jars
 from outboxes import app_on
 from pages import named_blocks, snippet
 from processes import run
+from python_client import compiled_client
 from shops import mysql_shop, postgresql_shop
 from spring_builds import OPTIONAL, compile_java, join, libraries, starter
 from throttle import Throttle
@@ -57,7 +58,7 @@ def django(page, shop, folder, environment):
     settings |= {"ENGINE": f"django.db.backends.{shop.dialect}", "NAME": shop.login["database"]}
     pip = [python_environment() / "bin/pip", "install", "--quiet", "--no-deps", STORAGES, "--target"]
     storages = cached(STORAGES.replace("==", "-"), lambda target: run([*pip, target]))
-    path = join([ROOT / "clients/python/src", storages, folder, HOSTS, os.environ["PYTHONPATH"]])
+    path = join([compiled_client(), storages, folder, HOSTS, os.environ["PYTHONPATH"]])
     environment |= {"DATABASE": json.dumps(settings), "PYTHONPATH": path, "DJANGO_SETTINGS_MODULE": "settings"}
     python = [python_environment() / "bin/python", "-B"]
     (folder / "files").mkdir()

@@ -4,9 +4,10 @@ import sys
 from functools import cache
 from pathlib import Path
 
-from java_client import JAVA, ROOT, classpath, jdbc_url
+from java_client import JAVA, classpath, jdbc_url
 from kafka import JVM_QUICK
 from probe import Probes
+from python_client import compiled_client
 from waiting import eventually
 
 PROBES = Path(__file__).resolve().parents[1] / "probes"
@@ -32,7 +33,7 @@ class Services(Probes):
         if self.language == "java":
             return ["env", f"DATABASE={jdbc_url(database)}", *java_probe()]
         if self.language == "python":
-            settings = [f"DATABASE={database}", f"PYTHONPATH={ROOT}/clients/python/src"]
+            settings = [f"DATABASE={database}", f"PYTHONPATH={compiled_client()}"]
             return ["env", *settings, sys.executable, "-B", PROBES / "client_probe.py"]
         return self.system.command(c_program)
 
