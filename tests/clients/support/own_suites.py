@@ -29,8 +29,8 @@ def java_test_classes():
     return [".".join(path.with_suffix("").parts) for path in paths]
 
 
-def run_java(*selection, environment=None):
+def run_java(*selection, environment=None, patched=()):
     """Without Maven, whose start takes longer than the tests. Each name is a class, or CLASS#METHOD."""
     classes = [f"leasehold.{name}" for name in selection] or java_test_classes()
     environment = {"JAVA_TOOL_OPTIONS": " ".join(JAVA_OPTIONS), "LC_ALL": "C.UTF-8"} | (environment or {})
-    return run_junit(sorted(JAVA_TESTS.rglob("*.java")), java_classpath(), classes, environment)
+    return run_junit(sorted(JAVA_TESTS.rglob("*.java")), java_classpath(), classes, environment, patched=patched)

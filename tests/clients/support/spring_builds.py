@@ -54,18 +54,26 @@ def join(paths):
     return ":".join(map(str, paths))
 
 
+def javac(sources, classpath, target):
+    options = [f"-J{JVM_QUICK[0]}", "-encoding", "UTF-8", "-parameters", "-proc:none"]
+    run(["javac", *options, "-cp", join(classpath), "-d", target, *sources])
+
+
 def compile_java(name, sources, classpath):
     content = hashlib.sha256(join(classpath).encode() + b"".join(map(Path.read_bytes, sources))).hexdigest()[:12]
-    javac = ["javac", f"-J{JVM_QUICK[0]}", "-encoding", "UTF-8", "-parameters", "-proc:none", "-cp", join(classpath)]
-    return cached(f"{name}-{content}", lambda target: run([*javac, "-d", target, *sources]))
+    return cached(f"{name}-{content}", lambda target: javac(sources, classpath, target))
+
+
+def starter_libraries():
+    """The starter is compiled against both versions of Spring Boot."""
+    return libraries(3) + sorted(Path(jars(name="spring-4-api")).glob("*.jar"))
 
 
 def starter(modules=MODULES):
     """The class path entries of the client and the starter."""
     folders = ["client/src/main", "spring-boot-starter/src/main"]
     sources = sorted(source for folder in folders for source in (modules / folder).rglob("*.java"))
-    both = libraries(3) + sorted(Path(jars(name="spring-4-api")).glob("*.jar"))
-    return [compile_java("starter", sources, both), modules / "spring-boot-starter/src/main/resources"]
+    return [compile_java("starter", sources, starter_libraries()), modules / "spring-boot-starter/src/main/resources"]
 
 
 def kit(modules=MODULES):
@@ -103,10 +111,10 @@ def kotlin_beans():
     return [cached(name, lambda target: run([*compiler, "-d", target, source])), *runtime]
 
 
-def run_junit(sources, classpath, classes, environment, resources=()):
+def run_junit(sources, classpath, classes, environment, resources=(), patched=()):
     """Runs the classes of the package `shop`, and returns how many tests passed. Raises if any failed."""
     sources = list(dict.fromkeys([*sources, CLIENTS / "spring/junit/Launch.java"]))
-    classpath = [compile_java("junit", sources, classpath), *classpath, *resources]
+    classpath = [*patched, compile_java("junit", sources, classpath), *classpath, *resources]
     said = run([*JAVA, *JVM_QUICK, "-cp", join(classpath), "shop.Launch", *classes], env=environment)
     failures = re.findall(r"(?m)^junit FAILED.*(?:\n(?!junit ).*){0,12}|^Caused by.*", said)
     assert "junit FAILED" not in said, "\n".join(failures)
