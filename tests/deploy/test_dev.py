@@ -227,6 +227,25 @@ def test_wrong_use__is_told_with_code_64(tmp_path, words, told):
     assert said.returncode == 64 and told in said.stderr
 
 
+def test_seed__is_fixed_for_the_default_suite_and_new_for_the_others(tmp_path, monkeypatch):
+    monkeypatch.delenv("LEASE_TEST_SEED", raising=False)
+    shutil.copy(ROOT / "dev", tmp_path)
+    scripts = {"tools/local/system.py": "import os; print(os.environ['LEASE_TEST_SEED'])", "tests/support/release.py": "",
+               "tests/checks/lint/lint.py": ""}
+    for name, text in scripts.items():
+        (tmp_path / name).parent.mkdir(parents=True)
+        (tmp_path / name).write_text(text)
+
+    def seeds(*words):
+        return run_dev(tmp_path, "test", *words, program=tmp_path / "dev", dpkg_query="printf installed", cmake="true").stdout.split()
+
+    assert seeds() == ["1"]
+    *searching, planted = seeds("matrix", "matrix", "matrix", "planted")
+    assert len(set(searching)) > 1 and planted == "1"
+    monkeypatch.setenv("LEASE_TEST_SEED", "8")
+    assert seeds() == ["8"] and seeds("matrix", "--seed", "9") == ["9"]
+
+
 def test_help__names_every_command(tmp_path):
     said = run_dev(tmp_path, "help")
     assert said.returncode == 0

@@ -151,6 +151,8 @@ static struct options parse(int argc, char **argv) {
         {"shrink", required_argument, NULL, 'k'}, {0}};
     struct options options = {.seed = (uint64_t)time(NULL) * 1000 + (uint64_t)getpid() % 1000, .commands = COMMANDS_DEFAULT, .seeds = 1, .shrink_seconds = SHRINK_SECONDS,
                               .database = getenv("LEASE_TEST_DATABASE"), .sql = LEASE_SQL_FOLDER};
+    const char *given_seed = getenv("LEASE_TEST_SEED");
+    if (given_seed != NULL) options.seed = strtoull(given_seed, NULL, 10);
     for (int option; (option = getopt_long(argc, argv, "", longs, NULL)) != -1;) switch (option) {
         case 's': options.seed = strtoull(optarg, NULL, 10); break;
         case 'c': options.commands = strtoull(optarg, NULL, 10); break;
