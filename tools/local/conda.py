@@ -5,6 +5,7 @@ import shutil
 from pathlib import Path
 
 from cache import cached
+from downloads import downloading
 from optional import Missing
 from processes import is_root, run
 
@@ -23,7 +24,8 @@ def environment(name: str, *packages: str, alternative: str) -> Path:
                 f"Install micromamba ({INSTRUCTIONS}), or {alternative}."
             )
         channel = ["--override-channels", "--channel", "conda-forge"]
-        run([client, "create", "--yes", "--quiet", "--prefix", prefix, *channel, *packages], limit=900)
+        with downloading(" ".join(packages), "conda-forge"):
+            run([client, "create", "--yes", "--quiet", "--prefix", prefix, *channel, *packages], limit=900)
 
     # Servers run under their own accounts, which cannot read root's home directory.
     shared = "/var/cache/leasehold" if is_root() and not os.environ.get("LEASE_CACHE") else None

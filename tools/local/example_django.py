@@ -7,6 +7,7 @@ import time
 from pathlib import Path
 
 from cache import cached
+from downloads import downloading
 from example_database import LOGIN, OWNER, OnPostgresql
 from example_shop import EXAMPLES, Shop
 from place import Place
@@ -31,7 +32,8 @@ class Example(Shop):
 
         def install(folder: Path) -> None:
             run([sys.executable, "-m", "venv", folder])
-            run([folder / "bin/pip", "install", "--quiet", "--requirement", requirements, CLIENT])
+            with downloading("Django and the example's other packages", "PyPI"):
+                run([folder / "bin/pip", "install", "--quiet", "--requirement", requirements, CLIENT])
 
         digest = hashlib.sha256(requirements.read_bytes() + (CLIENT / "pyproject.toml").read_bytes()).hexdigest()[:12]
         folder = cached(f"example-django-{sys.implementation.cache_tag}-{digest}", install)

@@ -13,11 +13,14 @@ import uuid
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, ConfigResource
 
+from downloads import downloading
 from processes import Child, find_program, free_port, run
 from waiting import eventually
 
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "kafka")
 SUMS = "SHA256SUMS"
+# With the short name of this goal, Maven hides why it could not download the plug-in.
+COPY_JARS = "org.apache.maven.plugins:maven-dependency-plugin:copy-dependencies"
 START_TRIES = 3      # a free port can be taken by somebody else before the broker gets it
 
 JVM = ["-Xms256m", "-Xmx512m", "-XX:+UseSerialGC", "-Xshare:auto", "-XX:-UsePerfData"]
@@ -94,8 +97,9 @@ def jars(tell=lambda text: None, name="kafka"):
         shutil.rmtree(folder, ignore_errors=True)
         fresh = tempfile.mkdtemp(prefix="fetch-", dir=cache_folder())
         try:
-            run([find_program("mvn"), "-B", "-q", "-C", "-Dstyle.color=never", "-f", pom, "dependency:copy-dependencies",
-                 f"-DoutputDirectory={fresh}"], limit=900)
+            with downloading(f"the jars of {name}", "Maven Central"):
+                run([find_program("mvn"), "-B", "-q", "-C", "-Dstyle.color=never", "-f", pom, COPY_JARS,
+                     f"-DoutputDirectory={fresh}"], limit=900)
             with open(os.path.join(fresh, SUMS), "w", encoding="ascii") as file:
                 file.write(_sums_of(fresh))
             os.rename(fresh, folder)

@@ -11,6 +11,7 @@ from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
 from cache import cached
+from downloads import downloading
 from processes import run
 
 HERE = Path(__file__).resolve().parent
@@ -26,7 +27,8 @@ def sphinx() -> Path:
 
     def install(folder: Path) -> None:
         run([sys.executable, "-m", "venv", folder])
-        run([folder / "bin/pip", "install", "--quiet", "--requirement", requirements])
+        with downloading("Sphinx", "PyPI"):
+            run([folder / "bin/pip", "install", "--quiet", "--requirement", requirements])
 
     folder: Path = cached(f"site-{sys.implementation.cache_tag}-{digest([requirements])}", install)
     return folder / "bin/sphinx-build"

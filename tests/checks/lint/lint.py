@@ -13,6 +13,7 @@ from pathlib import Path
 
 import release
 from cache import cached
+from downloads import downloading
 from optional import Missing, may_skip
 from processes import run
 
@@ -86,7 +87,8 @@ def digest(manifest: str) -> str:
 def python_tool(name: str) -> str:
     def install(folder: Path) -> None:
         run([sys.executable, "-m", "venv", folder])
-        run([folder / "bin/pip", "install", "--quiet", "--requirement", HERE / "requirements.txt"])
+        with downloading("ruff and mypy", "PyPI"):
+            run([folder / "bin/pip", "install", "--quiet", "--requirement", HERE / "requirements.txt"])
 
     return str(cached(f"lint-{sys.implementation.cache_tag}-{digest('requirements.txt')}", install) / "bin" / name)
 
@@ -95,7 +97,8 @@ def eslint() -> list[str]:
     def install(folder: Path) -> None:
         folder.mkdir()
         shutil.copy(HERE / "package.json", folder)
-        run(["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=folder)
+        with downloading("ESLint", "the npm registry"):
+            run(["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=folder)
 
     modules = cached(f"lint-node-{digest('package.json')}", install) / "node_modules"
     return ["env", f"NODE_PATH={modules}", f"{modules}/.bin/eslint", f"--config={HERE}/eslint.config.cjs"]

@@ -27,6 +27,7 @@ import sys
 from pathlib import Path
 
 from cache import cached
+from downloads import downloading
 from java_client import JAVA, ROOT, jdbc_url
 from kafka import JVM_QUICK
 from probe import Probes
@@ -53,7 +54,8 @@ def digest(paths):
 def python_environment():
     def install(folder):
         run([sys.executable, "-m", "venv", folder])
-        run([folder / "bin/pip", "install", "--quiet", "--requirement", SOURCES / "requirements.txt"])
+        with downloading("the frameworks and drivers of the Python tests", "PyPI"):
+            run([folder / "bin/pip", "install", "--quiet", "--requirement", SOURCES / "requirements.txt"])
 
     name = f"payouts-{sys.implementation.cache_tag}-{digest([SOURCES / 'requirements.txt'])}"
     return cached(name, install)
