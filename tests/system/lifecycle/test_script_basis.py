@@ -1,4 +1,4 @@
-# ctest: LABEL lifecycle,sanitize TIMEOUT 600 TAKES 45
+# ctest: LABEL lifecycle,sanitize,thread TIMEOUT 600 TAKES 45
 """leasectl run over the application's own database: watched queries and pins, with psql and mariadb as scripts."""
 
 import contextlib

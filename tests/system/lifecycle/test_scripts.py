@@ -1,4 +1,4 @@
-# ctest: LABEL lifecycle,sanitize,slow TIMEOUT 600 TAKES 35
+# ctest: LABEL lifecycle,sanitize,thread,slow TIMEOUT 600 TAKES 35
 """leasectl run and leasectl work, with real shell commands."""
 
 import os
