@@ -14,6 +14,7 @@ import tempfile
 import pytest
 
 import kafka as kafka_module
+from leasectl import Leasectl
 from postgres import program_folder
 from processes import command_line, descendants, is_gone
 from system import data_parent
@@ -244,6 +245,13 @@ def test_seed__is_fixed_for_the_default_suite_and_new_for_the_others(tmp_path, m
     assert len(set(searching)) > 1 and planted == "1"
     monkeypatch.setenv("LEASE_TEST_SEED", "8")
     assert seeds() == ["8"] and seeds("matrix", "--seed", "9") == ["9"]
+
+
+def test_valgrind__wraps_leasectl_in_each_of_its_drivers(bare_place, monkeypatch):
+    monkeypatch.setenv("LEASE_TEST_VALGRIND", "echo wrapped")
+    ctl = Leasectl.of(bare_place)
+    said = {bare_place.ctl("--version"), ctl("--version").out, ctl.start("--version").communicate(timeout=60)[0].decode()}
+    assert said == {f"wrapped {ctl.program} --version\n"}
 
 
 def test_help__names_every_command(tmp_path):

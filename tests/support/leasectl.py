@@ -6,6 +6,7 @@ import subprocess
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import NewTopic
 
+from sanitizers import wrapper
 from topics import ends_of
 from waiting import eventually
 
@@ -59,13 +60,13 @@ class Leasectl:
 
     def start(self, *words, **more):
         environment = dict(self.environment, **more)
-        return subprocess.Popen([self.program, *map(str, words)], env=environment, stdin=subprocess.DEVNULL,
+        return subprocess.Popen([*wrapper(), self.program, *map(str, words)], env=environment, stdin=subprocess.DEVNULL,
                                 stdout=subprocess.PIPE, stderr=subprocess.PIPE)
 
     def __call__(self, *words, given=b"", **more):
         words = [str(word) for word in words]
         environment = {name: value for name, value in dict(self.environment, **more).items() if value is not None}
-        return Done(words, subprocess.run([self.program, *words], env=environment, input=given, timeout=120,
+        return Done(words, subprocess.run([*wrapper(), self.program, *words], env=environment, input=given, timeout=120,
                                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, check=False))
 
 

@@ -47,7 +47,7 @@ class Place:
 
     def command(self, name):
         """The words that run this program of ours: under valgrind, if that is wanted."""
-        return [*os.environ.get("LEASE_TEST_VALGRIND", "").split(), self.program(name)]
+        return [*sanitizers.wrapper(), self.program(name)]
 
     def environment(self, **settings):
         """What our programs read. Settings by their configuration key: environment(lanes=1) sets LEASE_LANES."""
@@ -60,7 +60,7 @@ class Place:
         """Runs leasectl and returns its standard output; `ok` are the exit codes that the caller expects."""
         environment = dict(os.environ)
         environment.update(self.environment(**settings))
-        done = subprocess.run([self.program("leasectl"), *map(str, words)], env=environment, stdin=subprocess.DEVNULL,
+        done = subprocess.run([*self.command("leasectl"), *map(str, words)], env=environment, stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=120)
         if done.returncode not in ok:
             raise RuntimeError(f"leasectl {' '.join(map(str, words))} ended with {done.returncode}:\n"

@@ -29,6 +29,11 @@ class Reports:
         assert not any(texts), "\n".join(texts)
 
 
+def wrapper() -> list[str]:
+    """The words that precede a program of ours. There are none unless it runs under Valgrind."""
+    return os.environ.get("LEASE_TEST_VALGRIND", "").split()
+
+
 def are_in(build):
     """Whether the programs of this folder have sanitizers in them."""
     return os.path.basename(build) in ("build-asan", "build-threads")
