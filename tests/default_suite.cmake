@@ -22,3 +22,7 @@ foreach(group IN LISTS groups)
   set_tests_properties(default.${group} PROPERTIES LABELS default TIMEOUT 1200 COST ${seconds_of_${group}}
     ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 endforeach()
+if(LEASE_SANITIZE)
+  # These groups run `leasectl transfer resolve` and `leasectl adopt` against a database.
+  set_tests_properties(default.money default.histories PROPERTIES LABELS "default;sanitize")
+endif()

@@ -28,7 +28,7 @@ static inline int http_client_connect(uint16_t port) {
 /* Reads to the end of the connection; the text is cut at `size`. Bytes read, or -1 when the peer was silent. */
 static inline ssize_t http_client_read(int file, char *text, size_t size) {
     size_t got = 0;
-    ssize_t more;
+    ssize_t more = 0;
     while (got < size - 1 && (more = recv(file, text + got, size - 1 - got, 0)) > 0)
         got += (size_t)more;
     text[got] = '\0';
