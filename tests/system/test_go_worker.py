@@ -30,7 +30,7 @@ def program(tmp_path_factory):
     return path
 
 
-class Site:
+class DeliverySystem:
     """The system and an inbox. While `holds` is set, the next request waits before the inbox until `goes_on`."""
 
     def __init__(self, place, program, folder):
@@ -87,7 +87,7 @@ class Site:
 @pytest.fixture
 def site(small_place, program, folder):
     small_place.coordinator().start()
-    made = Site(small_place, program, folder)
+    made = DeliverySystem(small_place, program, folder)
     yield made
     made.goes_on.set()
     for worker in made.workers:

@@ -25,7 +25,7 @@ from spring_builds import join
 from waiting import eventually
 
 
-class Site:
+class SearchedApplication:
     """An application, to which a call is a line of JSON. `root` is its folder, or None for a bucket."""
 
     def __init__(self, app, host, root):
@@ -96,7 +96,7 @@ def site(request, small_place, tmp_path, client, store, server):
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "encoding": "utf-8"}
         host = ending.enter_context(subprocess.Popen(command, env=environment, **pipes))
         ending.callback(host.kill)
-        yield Site(app, host, root)
+        yield SearchedApplication(app, host, root)
 
 
 def search(site, count, rounds):

@@ -49,7 +49,7 @@ class Buckets(throttle.Handler):
         return self.ask(body)
 
 
-class Site:
+class EmulatedS3:
     def __init__(self, port, url, command):
         self.port, self.url, self.command = port, url, command
 
@@ -96,7 +96,7 @@ def site(tmp_path_factory):
         eventually(lambda: listens(port), 120, "moto listens")
         proxy = ending.enter_context(contextlib.closing(throttle.Throttle(f"http://127.0.0.1:{port}")))
         proxy.RequestHandlerClass = Buckets
-        yield Site(port, proxy.url, [*JAVA, *JVM_QUICK, "-cp", join([classes, *needed]), "shop.Buckets"])
+        yield EmulatedS3(port, proxy.url, [*JAVA, *JVM_QUICK, "-cp", join([classes, *needed]), "shop.Buckets"])
 
 
 @pytest.mark.parametrize(

@@ -125,7 +125,7 @@ class Host:
         self.process.wait()
 
 
-class Site:
+class PrintedApplication:
     page = None
 
     def __init__(self, framework, place, app, store, folder):
@@ -168,7 +168,7 @@ class Site:
         eventually(is_empty, 300, "the outbox is empty", every=0.2)
 
 
-class Service(Site):
+class Service(PrintedApplication):
     page = "trash"
 
     def __init__(self, *arguments):
@@ -192,7 +192,7 @@ class Service(Site):
         assert self.app.query(f"SELECT account_id, used FROM {self.quotas} q WHERE used <> ({total})") == []
 
 
-class Archive(Site):
+class Archive(PrintedApplication):
     page = "cleanup"
 
     def __init__(self, framework, *arguments):

@@ -27,7 +27,7 @@ ITEMS = THREADS * len(LANGUAGES)
 PARTITIONS = 96
 
 
-class Site:
+class UntunedSystem:
     def __init__(self, place):
         self.place, self.cluster, self.database = place, place.kafka, place.database
         self.coordinators = [place.coordinator(session_timeout_ms=None) for _ in range(2)]
@@ -81,7 +81,7 @@ def deployed(request, build):
         cleanup.callback(postgres.stop)
         place = Place(postgres.start(), cluster.start(), build, folder).prepare()
         cleanup.callback(place.end)
-        yield Site(place)
+        yield UntunedSystem(place)
 
 
 @pytest.fixture

@@ -19,7 +19,7 @@ STATES = """SELECT lease, state FROM lease.leases WHERE kind = %(kind)s AND item
             UNION ALL SELECT lease, state FROM lease.bundled_items WHERE kind = %(kind)s AND bundle IS NOT NULL"""
 
 
-class Site(Client):
+class RecoveryClient(Client):
     def __init__(self, place):
         super().__init__(place)
         self.coordinator = place.coordinator().start()
@@ -89,7 +89,7 @@ class Site(Client):
 @pytest.fixture
 def site(small_place):
     small_place.database.query("UPDATE lease.kind SET bundle_max = 10 WHERE kind = 'delivery'")
-    with contextlib.closing(Site(small_place)) as site:
+    with contextlib.closing(RecoveryClient(small_place)) as site:
         yield site
     small_place.database.server.query(f"DROP DATABASE IF EXISTS {small_place.database.name}_backup")
 
