@@ -28,11 +28,14 @@ jobs:
         - /var/cache/leasehold
     env:
       LEASE_CACHE: /var/cache/leasehold
+      CONDA_PKGS_DIRS: /var/cache/downloads/conda
+      NPM_CONFIG_CACHE: /var/cache/downloads/npm
+      PIP_CACHE_DIR: /var/cache/downloads/pip
       LANG: C.UTF-8
       SUITE: ${{ inputs.suite }}
     steps:
-      - name: Install what the checkout and micromamba need
-        run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates curl git procps
+      - name: Install what the checkout, the cache and micromamba need
+        run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates curl git procps zstd
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the linters and the upgrade tests read the releases
@@ -41,6 +44,15 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # Only downloads are kept. The tests also install our Java client into Maven's repository, so that is left out.
+      - uses: actions/cache@v5
+        with:
+          path: |
+            /var/cache/downloads
+            /root/.m2/repository/*
+            !/root/.m2/repository/leasehold
+          key: downloads-${{ inputs.suite }}-${{ hashFiles('**/pom.xml', '**/requirements.txt', '**/package.json') }}
+          restore-keys: downloads-${{ inputs.suite }}-
       - run: .ci/run "$SUITE"
       - if: failure()
         uses: actions/upload-artifact@v7
