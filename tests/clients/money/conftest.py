@@ -44,7 +44,7 @@ def own_place(postgres, kafka, build):
         system.temporary_folder(in_memory=True) as folder,
         contextlib.closing(Place(postgres, kafka, build, Path(folder, "place"))) as place,
     ):
-        place.ctl("migrate")
+        place.copy_schema()
         small_topics(place).coordinator().start()
         yield place
 
