@@ -53,6 +53,9 @@ class MonthlyJob:
     def rezoned(self):
         self.calendar = leasehold.Calendar("month", first="2026-07", zone="Asia/Seoul")
 
+    def unapproved(self):
+        assert self.payroll.release(lambda _: False) == "NOT_READY"
+
     def sale(self):
         self.payroll.query("INSERT INTO statement VALUES (%s, 5)", JUNE)
 

@@ -42,9 +42,12 @@ class ReleaseApproval:
             return late_doubt
         if plan.doubts and not _are_doubts_dismissed(self._report_on(period, {})):
             return messages.RELEASE_IN_DOUBT.reason(run)
-        if not self._is_approved(period, plan, transactions):
+        is_approved = self._is_approved(period, plan, transactions)
+        # The comparison comes second, so that it finds each change from before the approval.
+        is_held = self._is_held_by_change(period, transactions)
+        if not is_approved:
             return _find_edit(run, plan, transactions) or messages.AWAITING_APPROVAL.reason(run, plan.seal)
-        return messages.RELEASE_OUTDATED.reason(run) if self._is_held_by_change(period, transactions) else None
+        return messages.RELEASE_OUTDATED.reason(run) if is_held else None
 
     def _is_approved(self, period: str, plan: Plan, transactions: Transactions) -> bool:
         if self._approved is None:
@@ -53,10 +56,15 @@ class ReleaseApproval:
             return require_boolean(self._approved(PeriodResult._of(period, plan)), "approved")
 
     def _is_held_by_change(self, period: str, transactions: Transactions) -> bool:
-        """This comes after the approval was read, so that it finds each change from before the approval."""
+        if self._has_holding_change(period, transactions):
+            return True
         job = holding_jobs.get(self._sealed_job)
         if job and job.calendar and (number := job.calendar._number(period)) is not None and number >= 0:
             LateChangeCheck(job, transactions, self._report_on).compare([job.calendar._period(number)])
+            return self._has_holding_change(period, transactions)
+        return False
+
+    def _has_holding_change(self, period: str, transactions: Transactions) -> bool:
         store = JobStore(f"{self._sealed_job}/{period}")
         late = report_unanswered(store, period, transactions, self._report_on, is_release=True)
         return late.holds and bool(late.unanswered)

@@ -52,6 +52,7 @@ class LateChangesTest {
                     case "call" -> call();
                     case "month" -> now = now.plus(Duration.ofDays(31));
                     case "rezoned" -> calendar = JobCalendar.of(Every.MONTH, "2026-07", "Asia/Seoul");
+                    case "unapproved" -> assertEquals("NOT_READY", payroll.release(result -> false));
                     case "sale" -> payroll.query("INSERT INTO statement VALUES (?, 5)", JUNE);
                     case "dismiss" -> payroll.kit.dismissChanges(KIND, Payroll.NAME);
                     case "redo" -> payroll.startOver();

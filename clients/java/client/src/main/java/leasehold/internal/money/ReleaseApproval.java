@@ -36,13 +36,21 @@ public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporte
         if (!plan.doubts().isEmpty() && !areDoubtsDismissed(reporter.reportNoObstacle(period))) {
             return Messages.RELEASE_IN_DOUBT.of(sealedPeriod.run());
         }
-        if (!approved.test(plan.toResult(period))) {
+        boolean isApproved = approved.test(plan.toResult(period));
+        // The comparison comes second, so that it finds each change from before the approval.
+        boolean isHeld = isHeldByChange(sealedPeriod);
+        if (!isApproved) {
             return explainMissingApproval(sealedPeriod, plan);
         }
-        // This comes after the approval was read, so that it finds each change from before the approval.
-        compareInput.accept(period);
-        boolean isHeld = LateChangeCheck.reportUnanswered(sealedPeriod, reporter, true).holdsRelease();
         return isHeld ? Messages.RELEASE_OUTDATED.of(sealedPeriod.run()) : null;
+    }
+
+    private boolean isHeldByChange(JobStore sealedPeriod) {
+        if (LateChangeCheck.reportUnanswered(sealedPeriod, reporter, true).holdsRelease()) {
+            return true;
+        }
+        compareInput.accept(sealedPeriod.periodName());
+        return LateChangeCheck.reportUnanswered(sealedPeriod, reporter, true).holdsRelease();
     }
 
     /** Rows that differ from the seal give the approver no list, so the period would wait for good. */
