@@ -79,7 +79,7 @@ class JobEndingsTest {
                 {"future":[1.50],"since":2,"version":2,"output":["payout.period"],"after":"import","strict":true,\
                 "sealing":{"table":"payout","payee":"payee","amount":"amount","also":["note"],"currency":"currency"},\
                 "sealed":true,"steps":[["main",1]],"seal":"%s","seal_checked":true,"rows":{"payout.period":3},\
-                "totals":{},"watched":{}}""".formatted(seal), payroll.recorded("last_position"));
+                "totals":{},"watched":{},"output_use":"unknown"}""".formatted(seal), payroll.recorded("last_position"));
         assertEquals("2,3", payroll.recorded("fences"));
         assertTrue(payroll.recorded("basis").endsWith(" v2"));
         assertEquals("{\"version\":2,\"rows\":{\"payout.period\":3},\"seal\":\"" + seal + "\"}",
