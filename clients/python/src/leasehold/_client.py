@@ -35,8 +35,9 @@ from ._job.seal import Seal
 from ._job.shutdown import Calls
 from ._job.spec import NAME_BYTES, JobSpec, ReleaseHooks, checks_of, for_period, part_counts_of, steps_of, watch_of
 from ._job.transactions import Transactions
+from ._link import disabled
 from ._link.kafka import Kafka, log
-from ._link.link import Link
+from ._link.link import Abandoned, Link
 from ._money import redo_doubts
 from ._money.release import Release
 from ._money.release_approval import ReleaseApproval
@@ -64,6 +65,8 @@ class Client:
     `brokers` and `topic_prefix` default to LEASE_BROKERS and LEASE_TOPIC_PREFIX. `name` begins the holder names.
     `kafka` has librdkafka properties. A call raises Unanswered after `answer_timeout` seconds without a result.
     `database` is the default for runs. Methods with the prefix a are the asyncio forms of the others.
+    `enabled` defaults to LEASEHOLD_ENABLED in Django's settings or the environment. If it is false, the client never
+    connects: a job returns STOPPED without running, a worker gets no items, and other commands raise LeaseError.
     """
 
     def __init__(
@@ -75,12 +78,14 @@ class Client:
         kafka: Mapping[str, Any] | None = None,
         answer_timeout: float = 30,
         database: DatabaseSource = None,
+        enabled: bool | None = None,
     ) -> None:
         brokers = brokers or os.environ.get("LEASE_BROKERS", "localhost:9092")
         prefix = os.environ.get("LEASE_TOPIC_PREFIX", "") if topic_prefix is None else topic_prefix
         self._kafka = Kafka({"bootstrap.servers": brokers, **(kafka or {})}, prefix)
         self._name, self._timeout = check_name(name, 150), answer_timeout
         self._database = database
+        self._is_enabled = disabled.is_enabled(enabled)
         self._lock = threading.Lock()
         self._connections: dict[_backend.Backend, Runs] = {}
         self._pid: int | None = None
@@ -290,6 +295,8 @@ class Client:
             holds_on_change=bool(seal and seal.hold_on_change),
             redo_check=redo_doubts.find,
         )
+        if self._skips_job(name):
+            return Outcome.STOPPED
         reads = () if reads is None else reads
         terms = Terms(ttl, timeout, on_lost=None)
         return self._call(job, period, source, reads=reads, terms=terms, wait=wait, expect_every=expect_every)
@@ -341,6 +348,8 @@ class Client:
           database.
         - `ttl`: the seconds for which the lease lasts without a renewal. The default is 30.
         """
+        if self._skips_job(name):
+            return Outcome.STOPPED
         source = self._database_of_job(database)
         if period is None:
             kind, period = self._inherit_calendar(source, kind, check_name(name, NAME_BYTES), after, first)
@@ -390,6 +399,13 @@ class Client:
         Raises Unsendable if the period has no seal, or if its rows differ from the seal.
         """
         return read_list(self._database_of_job(database), f"{kind}/{name}", period)
+
+    def _skips_job(self, name: str) -> bool:
+        """Says so if the client is disabled. The test kit needs no connection, so it runs the job all the same."""
+        if self._is_enabled or _backend.current.cluster:
+            return False
+        log.warning(messages.DISABLED_JOB(name, disabled.SETTING))
+        return True
 
     def _database_of_job(self, database: Source) -> Source:
         if not (source := database or self._database or _frameworks.default_database()):
@@ -471,9 +487,13 @@ class Client:
                 preparation.prepare(transactions, failures)
             name_check = NameCheck(job, transactions, functools.partial(self._report, job.kind))
             host = Host(holder=lambda: self.holder, start=start, report=report, stop=stop)
-            if isinstance(period, Calendar):
-                return CalendarCall(job, period, host, transactions).settle()
-            return PeriodCall(job, Period(period), host, transactions).settle()
+            try:
+                if isinstance(period, Calendar):
+                    return CalendarCall(job, period, host, transactions).settle()
+                return PeriodCall(job, Period(period), host, transactions).settle()
+            except Abandoned as abandoned:
+                log.warning("%s", abandoned)
+                return Outcome.STOPPED
 
     def worker(
         self,
@@ -562,6 +582,8 @@ class Client:
         """Reads the results of all holders, from `positions` or else from the topic's beginning or end."""
         if cluster := _backend.current.cluster:
             return cast(Results, cluster.results(positions or {}, from_end))
+        if not self._is_enabled:
+            raise LeaseError(messages.DISABLED(disabled.SETTING))
         return Results(self._kafka, positions or {}, from_end, self._timeout)
 
     def close(self) -> None:
@@ -597,7 +619,8 @@ class Client:
 
     def _new_link(self) -> Link:
         cluster = _backend.current.cluster
-        return cluster.link(self) if cluster else Link(self._kafka, self._name, self._timeout)
+        link_class = Link if self._is_enabled else disabled.DisabledLink
+        return cluster.link(self) if cluster else link_class(self._kafka, self._name, self._timeout)
 
     def _start_worker(self, kind: str, handler: Any, bundles: bool, options: WorkerOptions) -> Worker:
         deleter = handler if isinstance(handler, Deleter) else None

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from types import FrameType
 
 from .._errors import LeaseError
+from .._link.link import job_must_stop
 
 GRACE_S = 20  # An open chunk gets this long. Kubernetes and systemd kill a process after 30 s or more.
 
@@ -34,10 +35,12 @@ class Calls:
         stop = Stop()
         with self._changed:
             self._threads[stop] = threading.current_thread()
+        outer = job_must_stop.set(lambda: stop.is_asked)
         try:
             with _catching_sigterm(stop):
                 yield stop
         finally:
+            job_must_stop.reset(outer)
             with self._changed:
                 del self._threads[stop]
                 self._changed.notify_all()

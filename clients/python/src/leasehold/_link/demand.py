@@ -10,6 +10,7 @@ from .link import Command, Link, clock
 CLAIMS_KEPT = 4096  # a grant that names an older claim is released
 SILENCE_S = 3600  # far below the setting demand_keep, after which the coordinator forgets a worker's totals
 GRACE_S = 0.3  # grants and results are on different topics, so grants may follow the last claim's result
+OUTAGE_S = 10  # After so long without an answer, a closing worker does not wait for Kafka to come back.
 
 
 class Demand:
@@ -19,6 +20,7 @@ class Demand:
         self._claims: dict[int, Command] = {}
         self._claimed_at = -math.inf
         self._closed_at = math.inf
+        self._unanswered_since = math.inf
         self._is_closing = False
         self._granted_when_empty: int | None = None
         self.waited_at = -math.inf
@@ -30,6 +32,9 @@ class Demand:
 
     @property
     def is_closed(self) -> bool:
+        is_cut_off = clock() - self._unanswered_since > OUTAGE_S and not self._claims[self._refresh].is_delivered
+        if self._is_closing and is_cut_off:
+            return True
         return self._asked == self._granted or clock() >= self._closed_at or self.error is not None
 
     def keep_open(self, room: int, now: float) -> None:
@@ -49,6 +54,7 @@ class Demand:
 
     def take(self, grant: Json) -> float:
         """Counts the grant and returns when its claim was sent."""
+        self._unanswered_since = math.inf
         self._granted = min(self._granted + 1, self._asked)
         claim = self._claims.get(grant["refresh"])
         return claim.sent if claim else -math.inf
@@ -58,6 +64,7 @@ class Demand:
             self._link.forget(self._claims[self._refresh])
         self._refresh += 1
         self._claimed_at = clock()
+        self._unanswered_since = min(self._unanswered_since, self._claimed_at)
         data = fields(credit_total=self._asked, refresh=self._refresh, bundles=True)
         data |= {"wait_ms": millis(wait), "ttl_ms": millis(self._ttl)}
         self._claims[self._refresh] = self._link.ask(self._kind, "claim", self._link.holder, data, self._answered)
@@ -65,6 +72,7 @@ class Demand:
 
     def _answered(self, claim: Command) -> None:
         assert claim.result
+        self._unanswered_since = math.inf
         if self._is_closing:
             self._closed_at = clock() + GRACE_S
         elif claim.outcome == "waiting":

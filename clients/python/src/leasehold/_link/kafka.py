@@ -8,8 +8,10 @@ from typing import Any
 from confluent_kafka import OFFSET_END, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
 from .._errors import LeaseError
+from .outage_log import OutageLog
 
 log = logging.getLogger("leasehold")
+log.getChild("kafka").addFilter(OutageLog(log))
 
 _DEFAULTS = {
     "reconnect.backoff.max.ms": 1000,

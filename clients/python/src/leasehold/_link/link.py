@@ -12,11 +12,13 @@ import socket
 import threading
 import time
 from collections.abc import Callable, Iterable
+from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import partial
 
 from confluent_kafka import KafkaException, Producer
 
+from .. import _messages as messages
 from .._errors import LeaseError, Unanswered, refusal
 from .._wire import Json, check_name, encode
 from . import trace
@@ -27,11 +29,19 @@ TICK_S = 0.025
 RETRY_S = 0.05
 FOLLOW_S = 0.5
 RESEND_S, RESEND_MAX_S = 2, 30
+STOPPING_S = 2  # A job that must stop waits this long for the result of a start or a report.
 
 # Where available, a clock that keeps running while the machine is suspended, as leases do.
 clock: Callable[[], float] = time.monotonic
 if hasattr(time, "CLOCK_BOOTTIME"):
     clock = partial(time.clock_gettime, time.CLOCK_BOOTTIME)
+
+job_must_stop: ContextVar[Callable[[], bool] | None] = ContextVar("leasehold_job_must_stop", default=None)
+"""It is set during a job's call."""
+
+
+class Abandoned(Unanswered):
+    """A job that must stop has ceased to wait for a start or a report."""
 
 
 @dataclass(eq=False, repr=False)
@@ -81,6 +91,7 @@ class Link:
         self._commands: dict[str, Command] = {}
         self._callbacks: list[Callable[[], object]] = []
         self._kafka_error: object = None
+        self._has_reached_kafka = False
         self._is_closed = False
         self._threads = [
             threading.Thread(target=self._repeat, args=[step], name="leasehold", daemon=True)
@@ -145,7 +156,7 @@ class Link:
     ) -> None:
         """Each time the timeout has passed, `goes_on` says whether to wait again."""
         with self.lock:
-            while not self.lock.wait_for(lambda: condition() or command.error or self._is_closed, self.timeout):
+            while not self._wait_once(command, lambda: condition() or command.error or self._is_closed):
                 if not goes_on():
                     break
             if condition():
@@ -156,6 +167,19 @@ class Link:
         if self._is_closed:
             cause = "the client is closed"
         raise Unanswered(f"no result for {command.type} {command.subject} within {self.timeout:g} s; {cause}")
+
+    def _wait_once(self, command: Command, is_over: Callable[[], object]) -> bool:
+        """Returns False after the timeout. A job's stop is polled, because a signal's handler cannot notify."""
+        must_stop = job_must_stop.get()
+        if not must_stop or not command.type.endswith((".start", ".report")):
+            return bool(self.lock.wait_for(is_over, self.timeout))
+        began = clock()
+        while not self.lock.wait_for(is_over, RETRY_S):
+            if must_stop() and clock() - began >= STOPPING_S:
+                raise Abandoned(messages.WAIT_ABANDONED(command.type, command.subject))
+            if clock() - began >= self.timeout:
+                return False
+        return True
 
     def result(self, command: Command, goes_on: Callable[[], bool] = lambda: False) -> Json:
         self.wait(command, lambda: command.result, goes_on)
@@ -184,7 +208,7 @@ class Link:
 
     def close(self) -> None:
         with self.lock:
-            self.lock.wait_for(lambda: all(command.is_delivered for command in self._commands.values()), RESEND_S)
+            self.lock.wait_for(self._has_nothing_to_deliver, RESEND_S)
             if self._is_closed:
                 return
             self._is_closed = True
@@ -196,6 +220,12 @@ class Link:
         self._producer.purge()
         self._producer.poll(0)
         del self._producer  # closes its connections
+
+    def _has_nothing_to_deliver(self) -> bool:
+        """A link that has tried in vain from its beginning holds nothing that it could give back."""
+        if self._kafka_error is not None and not self._has_reached_kafka:
+            return True
+        return all(command.is_delivered for command in self._commands.values())
 
     def _connect(self, kafka: Kafka) -> tuple[Producer, Reader]:
         return kafka.producer(), Reader(kafka, self.holder, self._incarnation + "-")
@@ -294,6 +324,7 @@ class Link:
         try:
             self._reader.follow(command.topic, command.subject)
             command.is_followed = True
+            self._has_reached_kafka = True
             self.wake.set()
         except LeaseError as error:
             with self.lock:

@@ -22,6 +22,7 @@ import java.util.stream.Stream;
 import javax.sql.DataSource;
 import leasehold.annotation.Nullable;
 import leasehold.internal.attempt.RunAttempt;
+import leasehold.internal.backend.DisabledBackend;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.ColumnTime;
 import leasehold.internal.jdbc.Frameworks;
@@ -42,6 +43,8 @@ import leasehold.internal.job.seal.SealColumns;
 import leasehold.internal.job.spec.BasisSpec;
 import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.job.store.JobStore;
+import leasehold.internal.link.AbandonedException;
+import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 import leasehold.internal.money.Release;
 import leasehold.internal.money.ReleaseApproval;
@@ -307,6 +310,9 @@ public final class JobCall {
             throw new IllegalStateException("the release " + job + " reads only the sealed rows, so it takes no reads, "
                     + "watch, output, readiness or seal");
         }
+        if (!client.isEnabled()) {
+            return skip();
+        }
         if (period == null && calendar == null) {
             return inheritCalendar().release(to, approved);
         }
@@ -394,6 +400,11 @@ public final class JobCall {
                 data -> client.link().tell(ownKind, "report", subject, data));
     }
 
+    private JobOutcome skip() {
+        Link.LOG.warn(Messages.DISABLED_JOB.of(job, DisabledBackend.SETTING));
+        return JobOutcome.STOPPED;
+    }
+
     private void refuseTransaction() {
         if (Frameworks.manage(null) && !client.backend.isInTestTransaction()) {
             throw new IllegalStateException("a job commits its own chunks, so call it outside a transaction");
@@ -410,6 +421,9 @@ public final class JobCall {
         }
         OutputEntry.check(output, kept, calendar != null, columnZone() != null);
         client.requireOpen();
+        if (!client.isEnabled()) {
+            return skip();
+        }
         JobStore store = storeOf(client, application, database, kind, job);
         EarlyFailureReporter failures = failureReporter(store, calendar == null ? period : calendar.periods.first);
         var nameCheck = new NameCheck(store, kind, job, after, this::send);
@@ -438,6 +452,9 @@ public final class JobCall {
             Supplier<Instant> clock = () -> client.backend.now(client.clock);
             var call = new CalendarCall(store, calendar.terms(after), sealed != null, clock, coordinator);
             return nameCheck.confirm(call.execute(settler, watches()));
+        } catch (AbandonedException abandoned) {
+            Link.LOG.warn(abandoned.getMessage());
+            return JobOutcome.STOPPED;
         } catch (Exception error) {
             failures.report(store, error);
             throw error;

@@ -8,7 +8,7 @@ public enum JobOutcome {
     ALREADY_FINISHED,
     /** Another host or thread is working on it. */
     ELSEWHERE,
-    /** An operator has cancelled the period or paused its kind, or the application is shutting down. */
+    /** An operator has cancelled the period or paused its kind, or the client is shutting down or disabled. */
     STOPPED,
     /** The period waits for its input or a newer version, or the code returned early. A later call tries again. */
     NOT_READY;

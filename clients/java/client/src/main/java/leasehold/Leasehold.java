@@ -13,6 +13,7 @@ import javax.sql.DataSource;
 import leasehold.annotation.Nullable;
 import leasehold.internal.attempt.Renewals;
 import leasehold.internal.backend.Backend;
+import leasehold.internal.backend.DisabledBackend;
 import leasehold.internal.backend.KafkaBackend;
 import leasehold.internal.basis.PinKeeper;
 import leasehold.internal.job.Application;
@@ -21,6 +22,7 @@ import leasehold.internal.link.Command;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Payloads;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Messages;
 
 /** A thread-safe connection to Leasehold, opened on first use. */
 public final class Leasehold implements AutoCloseable {
@@ -36,6 +38,7 @@ public final class Leasehold implements AutoCloseable {
         private Clock clock = Clock.systemUTC();
         private LeaseObserver observer = new LeaseObserver() { };
         private Tracing tracing = Tracing.NONE;
+        private boolean isEnabled = true;
 
         private Builder() {
             brokers(System.getenv().getOrDefault("LEASE_BROKERS", "localhost:9092"));
@@ -102,7 +105,20 @@ public final class Leasehold implements AutoCloseable {
             return this;
         }
 
+        /**
+         * Pass false on a machine without Leasehold. The client then never connects: a job returns STOPPED without
+         * running, a worker gets no items, and other commands throw LeaseException. The outbox works as usual.
+         */
+        public Builder enabled(boolean enabled) {
+            isEnabled = enabled;
+            return this;
+        }
+
         public Leasehold build() {
+            if (!isEnabled) {
+                Link.LOG.warn(Messages.DISABLED.of(DisabledBackend.SETTING));
+                return new Leasehold(this, new DisabledBackend(topicPrefix));
+            }
             return new Leasehold(this, new KafkaBackend(properties, topicPrefix));
         }
     }
@@ -138,6 +154,11 @@ public final class Leasehold implements AutoCloseable {
 
     public static Builder builder() {
         return new Builder();
+    }
+
+    /** See {@link Builder#enabled}. The test kit's client is always enabled. */
+    public boolean isEnabled() {
+        return backend.isEnabled();
     }
 
     /** The holder of this client's runs. */
@@ -266,6 +287,7 @@ public final class Leasehold implements AutoCloseable {
     private synchronized Renewals runs() {
         if (runs == null || isClosed) {
             runs = new Renewals(newLink(), observer);
+            runs.link.isStopping = stopping::isRequested;
         }
         return runs;
     }

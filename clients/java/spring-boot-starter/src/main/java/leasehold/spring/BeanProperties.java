@@ -13,8 +13,10 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  *     Spring Boot 4, and not on Spring Boot 3.
  * @param checkDataSources Whether DataSource beans are proxied, so that the writes of leased work are also checked
  *     outside Spring's transactions.
+ * @param enabled Whether the client connects. If false, the application starts with its beans, and no job, run or
+ *     worker does. Saves still reach the outbox.
  */
 @ConfigurationProperties("leasehold")
 record BeanProperties(
         String database, @DefaultValue("false") boolean useSpringKafka, Boolean useApplicationMapper,
-        @DefaultValue("true") boolean checkDataSources) {}
+        @DefaultValue("true") boolean checkDataSources, @DefaultValue("true") boolean enabled) {}

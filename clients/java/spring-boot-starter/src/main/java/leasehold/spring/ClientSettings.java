@@ -18,8 +18,8 @@ record ClientSettings(ConfigurableListableBeanFactory beans, LeaseholdProperties
             + "|config\\.providers.*|org\\.springframework\\.boot\\.ssl\\.SslBundle";
 
     Leasehold.Builder toBuilder() {
-        Leasehold.Builder client = Leasehold.builder();
-        if (uses.useSpringKafka()) {
+        Leasehold.Builder client = Leasehold.builder().enabled(uses.enabled());
+        if (uses.enabled() && uses.useSpringKafka()) {
             client.kafka(springKafka());
         }
         properties.applyTo(client);

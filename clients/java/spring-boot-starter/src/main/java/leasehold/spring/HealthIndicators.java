@@ -11,6 +11,9 @@ final class HealthIndicators {
     record Boot3(Leasehold client) implements org.springframework.boot.actuate.health.HealthIndicator {
         @Override
         public org.springframework.boot.actuate.health.Health health() {
+            if (!client.isEnabled()) {
+                return org.springframework.boot.actuate.health.Health.unknown().withDetail("enabled", false).build();
+            }
             try {
                 client.checkHealth();
                 return org.springframework.boot.actuate.health.Health.up().build();
@@ -23,6 +26,9 @@ final class HealthIndicators {
     record Boot4(Leasehold client) implements HealthIndicator {
         @Override
         public Health health() {
+            if (!client.isEnabled()) {
+                return Health.unknown().withDetail("enabled", false).build();
+            }
             try {
                 client.checkHealth();
                 return Health.up().build();

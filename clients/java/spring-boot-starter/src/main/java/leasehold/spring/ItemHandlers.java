@@ -49,7 +49,7 @@ final class ItemHandlers implements SmartLifecycle {
 
     @Override
     public boolean isAutoStartup() {
-        return properties.workersEnabled();
+        return properties.workersEnabled() && client.isEnabled();
     }
 
     @Override

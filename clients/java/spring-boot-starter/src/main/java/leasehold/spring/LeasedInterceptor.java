@@ -13,6 +13,8 @@ import leasehold.RefusedException;
 import leasehold.Run;
 import leasehold.RunBuilder;
 import leasehold.Transaction;
+import leasehold.internal.backend.DisabledBackend;
+import leasehold.internal.text.Messages;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.slf4j.Logger;
@@ -55,6 +57,10 @@ final class LeasedInterceptor implements MethodInterceptor {
         boolean isInTest = Transaction.isOfTest(beans.getBean(Leasehold.class));
         if (TransactionSynchronizationManager.isActualTransactionActive() && !isInTest) {
             throw new IllegalStateException("the run would end before the caller's transaction commits: " + method);
+        }
+        if (!beans.getBean(Leasehold.class).isEnabled() && isScheduled(method)) {
+            LOG.warn(Messages.DISABLED_JOB.of(ClassUtils.getQualifiedMethodName(method), DisabledBackend.SETTING));
+            return null;
         }
         Run run;
         try {

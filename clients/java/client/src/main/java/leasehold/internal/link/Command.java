@@ -15,6 +15,9 @@ public final class Command {
     public final String type;
     public final String subject;
     public final byte[] data;
+    final long askedAt = Link.now();
+    /** Whether it is a job's start or report. */
+    final boolean isOfJob;
     public String traceparent;
     public Consumer<Command> onResult;
     public long due;
@@ -32,6 +35,11 @@ public final class Command {
         this.type = type;
         this.subject = Wire.checkName(subject, Wire.NAME_BYTES);
         this.data = Wire.encode(data);
+        isOfJob = type.endsWith(".report") || isStart() && data.has("job");
+    }
+
+    boolean isStart() {
+        return type.endsWith(".start");
     }
 
     public boolean is(String outcome) {

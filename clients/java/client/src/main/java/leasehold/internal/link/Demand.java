@@ -24,6 +24,7 @@ public final class Demand {
     private long grantedWhenEmpty = -1;
     private long closedAt = Command.NEVER;
     private long waitedAt = Long.MIN_VALUE;
+    private long unansweredSince = Command.NEVER;
     private boolean isClosing;
 
     public Demand(Link link, String kind, long ttlMs) {
@@ -37,7 +38,12 @@ public final class Demand {
     }
 
     public boolean isClosed() {
-        return asked == granted || Link.now() >= closedAt || error() != null;
+        return asked == granted || Link.now() >= closedAt || error() != null || isClosing && isCutOff();
+    }
+
+    /** A closing worker does not wait for Kafka to come back. */
+    private boolean isCutOff() {
+        return Link.now() - unansweredSince > Link.OVERDUE_MS && claims.get(refresh).deliveries == 0;
     }
 
     /** When the coordinator last had no item for a claim. */
@@ -63,6 +69,7 @@ public final class Demand {
 
     /** Counts the grant and returns when its claim was sent. */
     public long take(JsonNode grant) {
+        unansweredSince = Command.NEVER;
         granted = Math.min(granted + 1, asked);
         Command claim = claims.get(grant.path("refresh").asLong());
         return claim == null ? Long.MIN_VALUE : claim.firstSent;
@@ -73,6 +80,7 @@ public final class Demand {
             link.forget(claims.get(refresh));
         }
         claimedAt = Link.now();
+        unansweredSince = Math.min(unansweredSince, claimedAt);
         ObjectNode data = Wire.object().put("credit_total", asked).put("refresh", ++refresh)
                 .put("wait_ms", waitMs).put("ttl_ms", ttlMs);
         Wire.flag(data, "bundles", true);
@@ -84,6 +92,7 @@ public final class Demand {
     }
 
     private void answered(Command claim) {
+        unansweredSince = Command.NEVER;
         if (isClosing) {
             closedAt = Link.now() + GRACE_MS;
         } else if (claim.is("waiting")) {

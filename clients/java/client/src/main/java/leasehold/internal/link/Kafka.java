@@ -33,6 +33,7 @@ public class Kafka implements Transport {
 
     final String prefix;
     private final Map<String, Object> properties;
+    private final OutageLog outages = new OutageLog();
     private KafkaConsumer<String, byte[]> prober;
 
     public Kafka(Map<String, Object> properties, String prefix) {
@@ -75,12 +76,13 @@ public class Kafka implements Transport {
     }
 
     KafkaProducer<String, byte[]> producer() {
-        return QuietClients.producer(merge(Map.of("linger.ms", 0), PRODUCER));
+        return outages.attachTo(QuietClients.producer(merge(Map.of("linger.ms", 0), PRODUCER)));
     }
 
     @Override
     public KafkaConsumer<String, byte[]> consumer(String reset) {
-        return QuietClients.consumer(merge(Map.of("fetch.max.wait.ms", 100, "auto.offset.reset", reset), CONSUMER));
+        Map<String, Object> defaults = Map.of("fetch.max.wait.ms", 100, "auto.offset.reset", reset);
+        return outages.attachTo(QuietClients.consumer(merge(defaults, CONSUMER)));
     }
 
     /** Throws LeaseException if an operator must act, and KafkaException if trying again may help. */

@@ -23,6 +23,7 @@ import leasehold.LeaseException;
 import leasehold.RefusedException;
 import leasehold.Tracing;
 import leasehold.UnansweredException;
+import leasehold.internal.text.Messages;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.errors.TimeoutException;
 import org.slf4j.Logger;
@@ -41,7 +42,9 @@ public final class Link {
     private static final long DROP_MS = 1000;
     private static final long RESEND_MS = 2000;
     private static final int RESEND_DOUBLINGS = 4;
-    private static final long OVERDUE_MS = 10000; // longer than a coordinator's failover
+    /** During a shutdown, a start or a report waits this long for its result. */
+    private static final long STOPPING_MS = 2000;
+    static final long OVERDUE_MS = 10000; // longer than a coordinator's failover
     private static final long ORIGIN = System.nanoTime();
 
     public final Monitor monitor = new Monitor();
@@ -53,6 +56,7 @@ public final class Link {
     public volatile Consumer<JsonNode> onGrant = this::matchGrant;
     /** Their partitions stay assigned, so that an ending need not wait for an assignment. */
     public volatile Supplier<List<String>> heldRuns = List::of;
+    public volatile BooleanSupplier isStopping = () -> false;
 
     private final String incarnation = HexFormat.of().toHexDigits(new SecureRandom().nextLong());
     private final String prefix;
@@ -68,6 +72,9 @@ public final class Link {
     private long unansweredSince = Command.NEVER;
     private volatile Exception kafkaError;
     private volatile String lastWarning;
+    private volatile long timeoutWarnedAt = -OutageLog.REPEAT_MS;
+    private volatile boolean hasReachedKafka;
+    private boolean hasTracedOutage;
     private volatile boolean isClosed;
 
     public Link(Transport transport, String service, Duration timeout, Tracing tracing) {
@@ -159,7 +166,8 @@ public final class Link {
 
     /** Each time the timeout has passed, {@code goesOn} says whether to wait again. */
     public void require(Command command, BooleanSupplier condition, BooleanSupplier goesOn) {
-        BooleanSupplier isOver = () -> condition.getAsBoolean() || command.error != null || isClosed;
+        BooleanSupplier isOver =
+                () -> condition.getAsBoolean() || command.error != null || isClosed || isAbandoned(command);
         monitor.run(() -> {
             do {
                 await(isOver, timeoutMs);
@@ -170,10 +178,32 @@ public final class Link {
             if (command.error != null) {
                 throw new LeaseException(command.error.getMessage(), command.error);
             }
-            String cause = command.deliveries > 0 ? "is a coordinator running?" : "Kafka is unavailable: " + kafkaError;
-            throw new UnansweredException("no result for " + command.type + " " + command.subject + " within "
-                    + timeoutMs + " ms; " + (isClosed ? "the client is closed" : cause));
+            if (isAbandoned(command)) {
+                String message = Messages.WAIT_ABANDONED.of(command.type, command.subject);
+                throw command.isOfJob ? new AbandonedException(message) : new UnansweredException(message);
+            }
+            throw unanswered(command);
         });
+    }
+
+    /** A shutdown lets a plain run begin and end, unless its start cannot even reach Kafka. */
+    private boolean isAbandoned(Command command) {
+        boolean isCutOff = command.isStart() && command.deliveries == 0 && kafkaError != null;
+        return isStopping.getAsBoolean() && (command.isOfJob || isCutOff) && now() - command.askedAt >= STOPPING_MS;
+    }
+
+    /** A scheduler logs each failed call of a job, so only the first in an outage of Kafka has a stack trace. */
+    private UnansweredException unanswered(Command command) {
+        String cause = command.deliveries > 0 ? "is a coordinator running?" : "Kafka is unavailable: " + kafkaError;
+        var error = new UnansweredException("no result for " + command.type + " " + command.subject + " within "
+                + timeoutMs + " ms; " + (isClosed ? "the client is closed" : cause));
+        if (command.isOfJob && command.deliveries == 0) {
+            if (hasTracedOutage) {
+                error.setStackTrace(new StackTraceElement[0]);
+            }
+            hasTracedOutage = true;
+        }
+        return error;
     }
 
     /** Returns the expected result or throws the refusal. Retries while a row is locked. */
@@ -215,14 +245,15 @@ public final class Link {
     public void close() {
         boolean wasInterrupted = Thread.interrupted();
         monitor.run(() -> {
-            await(() -> commands.values().stream().allMatch(command -> command.deliveries > 0), RESEND_MS);
+            await(() -> hasTriedInVain() || commands.values().stream().allMatch(command -> command.deliveries > 0),
+                    RESEND_MS);
             isClosed = true;
         });
         wake();
         channel.beforeClose();
         try {
             timerThread.join();
-            readerThread.join(RESEND_MS);
+            readerThread.join(hasTriedInVain() ? TICK_MS : RESEND_MS);
         } catch (InterruptedException interrupt) {
             wasInterrupted = true;
         }
@@ -231,6 +262,11 @@ public final class Link {
         if (wasInterrupted) {
             Thread.currentThread().interrupt();
         }
+    }
+
+    /** A link that has never reached Kafka holds nothing that it could give back. */
+    private boolean hasTriedInVain() {
+        return kafkaError != null && !hasReachedKafka;
     }
 
     private void repeat(Runnable step) {
@@ -248,10 +284,16 @@ public final class Link {
     }
 
     private void note(Exception error) {
-        if (kafkaError == null && error instanceof TimeoutException) {
+        if (!transport.isEnabled()) {
+            return; // The command's caller gets the error, and no retry can help.
+        }
+        boolean isTimeout = error instanceof TimeoutException;
+        boolean isRepeatedTimeout = isTimeout && now() - timeoutWarnedAt < OutageLog.REPEAT_MS;
+        if (kafkaError == null && isTimeout) {
             // The first lookup often times out while the application's start keeps the processors busy.
             LOG.info("{} will retry: {}", holder, error.toString());
-        } else if (!error.toString().equals(lastWarning)) {
+        } else if (!isRepeatedTimeout && !error.toString().equals(lastWarning)) {
+            timeoutWarnedAt = isTimeout ? now() : timeoutWarnedAt;
             lastWarning = error.toString();
             LOG.warn("{} will retry: {}", holder, error.toString());
         }
@@ -292,6 +334,7 @@ public final class Link {
     private void delivered(Command command, Exception error) {
         monitor.run(() -> {
             if (error == null) {
+                hasTracedOutage = false;
                 command.due = now() + (RESEND_MS << Math.min(command.deliveries++, RESEND_DOUBLINGS));
                 monitor.wakeReady();
             } else if (now() - command.firstSent < RESEND_MS) { // usually the topic's metadata is still on its way
@@ -338,6 +381,7 @@ public final class Link {
     private void follow(Command command) {
         try {
             channel.follow(command.topic, command.subject);
+            hasReachedKafka = true;
             monitor.run(() -> command.isFollowed = true);
             wake();
         } catch (LeaseException error) {

@@ -33,6 +33,10 @@ public interface Transport {
         void stopSending();
     }
 
+    default boolean isEnabled() {
+        return true;
+    }
+
     String topicPrefix();
 
     Channel connect(String holder);

@@ -211,6 +211,11 @@ public interface Messages {
     Message ONCE_WOULD_SKIP = new Message(null, "{0} is afresh, but once would skip {1}, which an earlier attempt committed. Use gate for work that is redone");
     Message WOULD_MIX = new Message(null, "its rows changed after an earlier attempt that may have committed");
     Message FINISH_WILL_REPORT = new Message(null, "{0}: its rows changed after an earlier attempt, so its finish will report that");
+    Message KAFKA_UNREACHABLE = new Message(null, "a Kafka broker cannot be reached, and the client keeps trying. While none answers, no job runs and no item is worked on. Check Kafka and LEASE_BROKERS. On a developer's machine without Leasehold, set {0}. The cause: {1}");
+    Message KAFKA_STILL_UNREACHABLE = new Message(null, "a Kafka broker still cannot be reached: {0}");
+    Message DISABLED = new Message(null, "Leasehold is disabled by {0}, so no job, run or worker starts. Saves still reach the outbox");
+    Message DISABLED_JOB = new Message(null, "{0} does not run, because Leasehold is disabled by {1}");
+    Message WAIT_ABANDONED = new Message(null, "{0} {1} waits no longer for its result, because the process or client is ending");
     Message GRANT_LATE = new Message(null, "{0}/{1}: its grant came too late to use, so it queues again");
     Message BUNDLE_UNREACHED = new Message(null, "its worker stopped before it reached this item of the bundle");
     Message HANDLER_HANGS = new Message(null, "the handler of {0} hangs; another thread takes its place ({1} of at most {2})");
