@@ -75,8 +75,7 @@ def django(shop, _folder, environment):
 
 
 def spring(shop, folder, environment):
-    page = snippet("cleanup-spring.md", "configuration")
-    return spring_host("Histories", page[page.index("record Bucket") :], shop, folder, environment)
+    return spring_host("Histories", "", shop, folder, environment)
 
 
 @pytest.fixture

@@ -1,5 +1,5 @@
 # ctest: LABEL clients,slow TIMEOUT 900 TAKES 30
-"""The S3 store of cleanup-spring.md before moto: a file comes back from the quarantine with the access that it had."""
+"""The starter's S3Store before moto: a file comes back from the quarantine with the access that it had."""
 
 import contextlib
 import http.client
@@ -46,6 +46,8 @@ class Buckets(throttle.Handler):
             return 501, [], b"<Error><Code>NotImplemented</Code></Error>"
         if bucket == "denied" and is_acl:
             return 403, [], throttle.DENIED
+        if bucket == "absent" and self.command == "HEAD":
+            return 404, [], b""  # S3 does not say what is missing
         return self.ask(body)
 
 
@@ -118,3 +120,10 @@ def test_move__that_may_not_read_the_acl_fails_and_leaves_the_file(site):
     with pytest.raises(RuntimeError, match="Access Denied"):
         site.move("denied", [("public", HIDDEN.format("public"))])
     assert site.describe("denied", "public")[0] and not site.describe("denied", HIDDEN.format("public"))
+
+
+def test_exists__tells_a_missing_file_from_a_missing_bucket(site):
+    site.fill("empty")
+    site.move("empty", [("private", HIDDEN.format("private"))])
+    with pytest.raises(RuntimeError, match="NoSuchBucket"):
+        site.move("absent", [("private", HIDDEN.format("private"))])

@@ -46,8 +46,12 @@ BOOT_4 = {
 
 
 def libraries(boot, is_web=False):
-    found = sorted(Path(jars(name="spring" if boot == 3 else f"spring-{boot}")).glob("*.jar"))
+    found = jars_of("spring" if boot == 3 else f"spring-{boot}")
     return [jar for jar in found if is_web or not WEB.search(jar.name)]
+
+
+def jars_of(name):
+    return sorted(Path(jars(name=name)).glob("*.jar"))
 
 
 def join(paths):
@@ -65,8 +69,8 @@ def compile_java(name, sources, classpath):
 
 
 def starter_libraries():
-    """The starter is compiled against both versions of Spring Boot."""
-    return libraries(3) + sorted(Path(jars(name="spring-4-api")).glob("*.jar"))
+    """The starter is compiled against both versions of Spring Boot, and against its optional libraries."""
+    return libraries(3) + jars_of("spring-4-api") + jars_of("s3")
 
 
 def starter(modules=MODULES):

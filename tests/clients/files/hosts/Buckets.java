@@ -1,12 +1,17 @@
 package shop;
 
-/** Calls the S3 store of cleanup-spring.md. The arguments are BUCKET, and then any number of SOURCE TARGET. */
+import leasehold.spring.S3Store;
+
+/** Moves each file that exists. The arguments are BUCKET, and then any number of SOURCE TARGET. */
 final class Buckets {
     private Buckets() {}
 
     public static void main(String[] arguments) throws Exception {
+        var store = new S3Store(Calls.s3(), arguments[0]);
         for (int i = 1; i < arguments.length; i += 2) {
-            new Bucket(Calls.s3(), arguments[0]).move(arguments[i], arguments[i + 1]);
+            if (store.exists(arguments[i])) {
+                store.move(arguments[i], arguments[i + 1]);
+            }
         }
     }
 }

@@ -21,6 +21,7 @@ import leasehold.Store;
 import leasehold.Worker;
 import leasehold.internal.link.Wire;
 import leasehold.spring.FileKind;
+import leasehold.spring.S3Store;
 import leasehold.spring.StoredFile;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
@@ -41,7 +42,7 @@ class Histories {
     static final Duration MONTH = Duration.ofDays(30);
     static final Path ROOT = Path.of(System.getenv("STORE"));
     static final S3Client S3 = System.getenv("STORE").isEmpty() ? Calls.s3() : null;
-    static final Store STORE = S3 == null ? Store.of(ROOT) : new Bucket(S3, FILES);
+    static final Store STORE = S3 == null ? Store.of(ROOT) : new S3Store(S3, FILES);
 
     private static ApplicationContext beans;
     private static Worker worker;
