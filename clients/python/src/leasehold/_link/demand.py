@@ -10,6 +10,7 @@ from .link import Command, Link, clock
 CLAIMS_KEPT = 4096  # a grant that names an older claim is released
 SILENCE_S = 3600  # far below the setting demand_keep, after which the coordinator forgets a worker's totals
 GRACE_S = 0.3  # grants and results are on different topics, so grants may follow the last claim's result
+DELIVERY_S = 1  # A Kafka that works has taken a claim by then.
 OUTAGE_S = 10  # After so long without an answer, a closing worker does not wait for Kafka to come back.
 
 
@@ -32,8 +33,7 @@ class Demand:
 
     @property
     def is_closed(self) -> bool:
-        is_cut_off = clock() - self._unanswered_since > OUTAGE_S and not self._claims[self._refresh].is_delivered
-        if self._is_closing and is_cut_off:
+        if self._is_closing and self._is_cut_off():
             return True
         return self._asked == self._granted or clock() >= self._closed_at or self.error is not None
 
@@ -58,6 +58,10 @@ class Demand:
         self._granted = min(self._granted + 1, self._asked)
         claim = self._claims.get(grant["refresh"])
         return claim.sent if claim else -math.inf
+
+    def _is_cut_off(self) -> bool:
+        is_undeliverable = not self._claims[self._refresh].is_delivered and clock() - self._claimed_at > DELIVERY_S
+        return is_undeliverable and clock() - self._unanswered_since > OUTAGE_S
 
     def _claim(self, wait: float) -> None:
         if self._claims:

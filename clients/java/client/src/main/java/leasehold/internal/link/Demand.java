@@ -12,6 +12,7 @@ public final class Demand {
     private static final int CLAIMS_KEPT = 4096; // a grant that names an older claim is released
     private static final long SILENCE_MS = 3600000; // the coordinator forgets a worker that is silent for 30 days
     private static final long GRACE_MS = 300; // grants are on another topic, so they may follow the last claim's result
+    private static final long DELIVERY_MS = 1000; // A Kafka that works has taken a claim by then.
 
     private final Link link;
     private final String kind;
@@ -43,7 +44,8 @@ public final class Demand {
 
     /** A closing worker does not wait for Kafka to come back. */
     private boolean isCutOff() {
-        return Link.now() - unansweredSince > Link.OVERDUE_MS && claims.get(refresh).deliveries == 0;
+        boolean isUndeliverable = claims.get(refresh).deliveries == 0 && Link.now() - claimedAt > DELIVERY_MS;
+        return isUndeliverable && Link.now() - unansweredSince > Link.OVERDUE_MS;
     }
 
     /** When the coordinator last had no item for a claim. */
