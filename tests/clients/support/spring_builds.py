@@ -70,7 +70,7 @@ def compile_java(name, sources, classpath):
 
 def starter_libraries():
     """The starter is compiled against both versions of Spring Boot, and against its optional libraries."""
-    return libraries(3) + jars_of("spring-4-api") + jars_of("s3")
+    return libraries(3, is_web=True) + jars_of("spring-security") + jars_of("spring-4-api") + jars_of("s3")
 
 
 def starter(modules=MODULES):

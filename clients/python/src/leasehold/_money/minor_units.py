@@ -14,5 +14,14 @@ _DECIMALS = (
 def has_fraction(amount: Decimal, currency: str) -> bool:
     """Whether the amount has a part of the currency's minor unit. False for a code that ISO 4217 lacks."""
     decimals = _DECIMALS.get(currency.upper())
-    digits_after_point = f"{amount:f}".partition(".")[2].rstrip("0")
-    return decimals is not None and len(digits_after_point) > decimals
+    return decimals is not None and _count_decimals(amount) > decimals
+
+
+def format_amount(amount: Decimal, currency: str) -> str:
+    """Shows the currency's decimals, and more if the amount has more. rules/approvals.txt has examples."""
+    decimals = max(_DECIMALS.get(currency.upper(), 0), _count_decimals(amount))
+    return f"{amount:,.{decimals}f} {currency}".rstrip()
+
+
+def _count_decimals(amount: Decimal) -> int:
+    return len(f"{amount:f}".partition(".")[2].rstrip("0"))

@@ -1,10 +1,7 @@
 """Whom a sealed period pays, for its approver or for a bank that takes a file."""
 
 import contextlib
-import csv
 import heapq
-import io
-import re
 from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -18,17 +15,12 @@ from .._job.sealing.seal_faults import fault_of_payment, find_fault
 from .._job.sealing.sealed_rows import SealedRows
 from .._job.store.plan import Plan
 from .._job.transactions import Transactions
-from . import names
+from . import names, spreadsheet
 from .minor_units import has_fraction
 from .preview import Payment as Payment  # Pickles of release 0.7.0 look for it here.
 from .preview import ReleasePreview, preview_of, totals_of
 from .released import ReleasedPeriod
 from .sealed_copy import refuse_fault
-
-# What a spreadsheet leaves as it is: a short number, or a text that begins with a letter and is no date or truth value.
-_PLAIN = re.compile(
-    r"(?i)[1-9][0-9]{0,10}|(?!(true|false|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\W*\d.*)$)[^\W\d_].*"
-)
 
 
 @dataclass(frozen=True)
@@ -83,12 +75,11 @@ class SealedList:
 
     def to_csv(self) -> bytes:
         """UTF-8 with a byte order mark, for Excel. A payee that a spreadsheet would change gets an apostrophe first."""
-        text = io.StringIO()
-        writer = csv.writer(text)
-        writer.writerow(Payment._fields)
-        for reference, payee, amount, currency in self.payments:
-            writer.writerow([reference, _as_text(payee), f"{amount:f}", _as_text(currency)])
-        return text.getvalue().encode("utf-8-sig")
+        rows = (
+            [reference, spreadsheet.as_text(payee), f"{amount:f}", spreadsheet.as_text(currency)]
+            for reference, payee, amount, currency in self.payments
+        )
+        return spreadsheet.to_csv(Payment._fields, rows)
 
 
 def read_list(database: Source, job: str, period: str) -> SealedList | None:
@@ -137,9 +128,3 @@ def _read_amounts(sealed: SealedRows, run: str, seal: str) -> dict[str, Decimal]
     for key, amount in rows:
         refuse_fault(run, fault_of_payment(key, amount))
     return {key: Decimal(amount) for key, amount in rows}
-
-
-def _as_text(cell: str | None) -> str:
-    if not cell:
-        return ""
-    return cell if _PLAIN.fullmatch(cell) else f"'{cell}"

@@ -41,6 +41,17 @@ def read_period_states(transactions: Transactions, job: str) -> dict[str, Period
     return {run.removeprefix(prefix): PeriodState(state) for run, state in rows if run.startswith(prefix)}
 
 
+def read_periods(driver: Any, job: str) -> dict[str, JobRow]:
+    """Returns the rows by the periods' names. Each has only its state and its plan."""
+    query = f"SELECT run, state, last_position, fences FROM {name()} WHERE part = '' AND {OF_JOB}"
+    prefix = f"{key_of(job)}/"
+    return {
+        run.removeprefix(prefix): JobRow(state=PeriodState(state), position=plan, fences=fences)
+        for run, state, plan, fences in sql.texts(driver, query, pattern_of(job))
+        if run.startswith(prefix)
+    }
+
+
 def has_attempts(transactions: Transactions, job: str) -> bool:
     """Whether any period of the job has been written under a fence."""
     query = f"SELECT 1 FROM {name()} WHERE part = '' AND fence > 0 AND {OF_JOB} LIMIT 1"

@@ -50,6 +50,7 @@ import leasehold.internal.money.Release;
 import leasehold.internal.money.ReleaseApproval;
 import leasehold.internal.money.ReleasePreparation;
 import leasehold.internal.money.SealedLists;
+import leasehold.internal.money.SealedPeriods;
 import leasehold.internal.text.Messages;
 
 /** The options of a job's call, for one period or a calendar's. Any number of hosts may make it any number of times. */
@@ -340,6 +341,12 @@ public final class JobCall {
         return Optional.ofNullable(SealedLists.read(storeOfResult(), client.backend.releasedTables(), period));
     }
 
+    /** For framework integrations: the job's periods, as an approval page needs them. */
+    public SealedPeriods sealedPeriods() {
+        JobStore store = storeOf(client, new Application() { }, source(), kind, job);
+        return new SealedPeriods(store, client.backend.releasedTables());
+    }
+
     /** Repeats the watched queries of the job that this release follows, if a change would hold the period. */
     private void compareInput(JobStore sealedJob, String periodName, Reporter reporter) {
         JobCall earlier = client.holdingJobs.get(sealedJob.run());
@@ -569,7 +576,8 @@ public final class JobCall {
         return types;
     }
 
-    private DataSource source() {
+    /** For framework integrations: the database that this call would use, or null if it has none. */
+    public @Nullable DataSource source() {
         return database != null ? database : application.defaultDatabase();
     }
 

@@ -1,18 +1,16 @@
 package leasehold;
 
 import java.math.BigDecimal;
-import java.nio.charset.StandardCharsets;
 import java.util.AbstractList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import leasehold.annotation.Nullable;
 import leasehold.internal.money.MinorUnits;
+import leasehold.internal.money.Spreadsheet;
 import leasehold.internal.text.Messages;
 
 /**
@@ -23,10 +21,6 @@ import leasehold.internal.text.Messages;
  * @param negatives the negative amounts, which are never sent. Their payees owe you money
  */
 public record SealedList(String period, String seal, List<Payment> payments, List<Payment> negatives) {
-    /** What a spreadsheet leaves alone: a short number, or a text that begins with a letter and is no date or truth. */
-    private static final Pattern PLAIN = Pattern.compile("(?isU)|[1-9][0-9]{0,10}|(?!(true|false"
-            + "|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\\W*\\d.*)$)\\p{L}.*");
-
     /** The currency is null if the seal names none. */
     public record Payment(String reference, String payee, BigDecimal amount, @Nullable String currency) {}
 
@@ -122,22 +116,14 @@ public record SealedList(String period, String seal, List<Payment> payments, Lis
 
     /** UTF-8 with a byte order mark, for Excel. A payee that a spreadsheet would change gets an apostrophe first. */
     public byte[] toCsv() {
-        var text = new StringBuilder("\uFEFFreference,payee,amount,currency\r\n");
-        payments.forEach(one -> text.append(Stream.of(one.reference, asText(one.payee), one.amount.toPlainString(),
-                asText(Objects.toString(one.currency, ""))).map(SealedList::quote)
-                .collect(Collectors.joining(",", "", "\r\n"))));
-        return text.toString().getBytes(StandardCharsets.UTF_8);
+        return Spreadsheet.toCsv("reference,payee,amount,currency", payments.stream().map(payment -> List.of(
+                payment.reference,
+                Spreadsheet.asText(payment.payee),
+                payment.amount.toPlainString(),
+                Spreadsheet.asText(Objects.toString(payment.currency, "")))));
     }
 
     private static String groupOf(Payment payment) {
         return Objects.toString(payment.currency, "amount");
-    }
-
-    private static String asText(String cell) {
-        return PLAIN.matcher(cell).matches() ? cell : "'" + cell;
-    }
-
-    private static String quote(String cell) {
-        return cell.contains(",") || cell.contains("\"") ? '"' + cell.replace("\"", "\"\"") + '"' : cell;
     }
 }

@@ -74,6 +74,12 @@ public class LeaseholdAutoConfiguration {
         return new ItemHandlers(beans, client, properties);
     }
 
+    @Bean
+    @Lazy(false)
+    ApprovalPages leaseholdApprovalPages(ConfigurableListableBeanFactory beans) {
+        return new ApprovalPages(beans);
+    }
+
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = "org.springframework.boot.actuate.health.HealthIndicator")
     @ConditionalOnProperty(name = "management.health.leasehold.enabled", matchIfMissing = true)

@@ -25,6 +25,13 @@ public final class MinorUnits {
         return decimals != null && amount.stripTrailingZeros().scale() > decimals;
     }
 
+    /** Shows the currency's decimals, and more if the amount has more. rules/approvals.txt has examples. */
+    public static String format(BigDecimal amount, String currency) {
+        int usual = DECIMALS.getOrDefault(currency.toUpperCase(Locale.ROOT), 0);
+        int decimals = Math.max(usual, amount.stripTrailingZeros().scale());
+        return String.format(Locale.ROOT, "%,." + decimals + "f %s", amount, currency).strip();
+    }
+
     private static void define(String codes, int decimals) {
         for (String code : codes.split("\\s+")) {
             DECIMALS.put(code, decimals);

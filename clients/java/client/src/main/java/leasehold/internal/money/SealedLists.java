@@ -78,7 +78,7 @@ public final class SealedLists {
         return list;
     }
 
-    private static Payment paymentOf(String run, Plan plan, Due due) {
+    static Payment paymentOf(String run, Plan plan, Due due) {
         String currency = TransferNames.currencyOf(due.payee(), plan);
         String payee = TransferNames.payeeOf(due.payee(), currency);
         return new Payment(run + "/" + due.payee(), payee, new BigDecimal(due.amount()), currency);

@@ -144,6 +144,12 @@ public interface Messages {
     Message AMOUNT_ROUNDED = new Message(null, "has the amount {0} for the payee '{1}' in a FLOAT column, which the server writes as {2}: make the column a DECIMAL");
     Message TRANSFERS_UNREADABLE = new Message(null, "{0} has been released, but this login cannot see what it has paid: grant it SELECT on leasehold_due and leasehold_transfer");
     Message FRACTIONS_WITHOUT_CURRENCY = new Message(null, "the seal names no currency, so pass its code to fractions, such as KRW");
+    Message PAGE_NO_PERIODS = new Message(null, "The job {0} has finished no period in this database. If it should have, check the job's name, and ask an operator to run 'leasectl stuck'.");
+    Message PAGE_UNFINISHED = new Message(null, "The period has not finished, so it has no amounts to approve. Come back after the job's next call. If it is overdue, ask an operator to run 'leasectl stuck'.");
+    Message PAGE_CLOSED = new Message(null, "An operator has closed the period, as paid elsewhere or abandoned. It has nothing to approve.");
+    Message PAGE_UNSENDABLE = new Message(null, "The period cannot be approved or listed: {0}. Ask an operator to follow 'leasectl explain unsendable'.");
+    Message PAGE_SEAL_CHANGED = new Message(null, "The amounts have changed since you opened the page. Read the list again.");
+    Message PAGE_PREVIOUS_UNKNOWN = new Message(null, "The totals of {0} are not shown, because its payouts cannot be read or match no seal.");
     Message PAID_MARKS_UNSEEN = new Message(null, "cannot tell whether record writes into the output of {0}, which a redo would discard unreported: {1}");
     Message TERM_MISSING = new Message(null, "has no amount in a row of the payee '{0}'; if that means 0, put COALESCE(amount, 0) inside the sum");
     Message COLUMN_BARE = new Message(null, "has {0} and {1} in {2} for the payee '{3}', and its amount takes only one of them: move that column into the sum");
