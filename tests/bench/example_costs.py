@@ -2,20 +2,23 @@
 
 import bisect
 import contextlib
+import datetime
 import itertools
 import os
 import re
 import runpy
 import shutil
+import statistics
 import subprocess
 import threading
 import time
 
 import example_spring
 import release
+from example_approver import Approver
 from example_shops import SERVERS, OnMysql, add_sellers, copied_shop
 from job_costs import PROGRAMS, Pass, compare, worst
-from rounds import cpu_s, in_turn
+from rounds import cpu_s, in_turn, ratio_of
 
 SALES_OF_A_SELLER = 50
 BANK_S = 0.05
@@ -68,8 +71,8 @@ def add_sales(shop, count):
 def start_program(shop, **settings):
     """Returns a function that runs a verb in one process of the application, whose timer is off."""
     if isinstance(shop, example_spring.Example):
-        options = ["--logging.level.root=WARN", "--spring.main.web-application-type=none"]
-        command = ["java", "-Xmx256m", "-jar", example_spring.build(shop.source), *options]
+        settings.setdefault("SPRING_MAIN_WEBAPPLICATIONTYPE", "none")
+        command = ["java", "-Xmx256m", "-jar", example_spring.build(shop.source), "--logging.level.root=WARN"]
     else:
         command = shop.command("shell", "-c", "import logging; logging.disable(logging.INFO); import example")
     environment = os.environ | shop.environment() | {"SHOP_CRON": "-"} | settings
@@ -198,9 +201,56 @@ def transfers(bench):
     yield worst("example_transfers_vs_none", cases)
 
 
+def serve_page(shop):
+    """Returns a function as `start_program` does. No timer runs, and Spring's page shares the process of the verbs."""
+    if isinstance(shop, example_spring.Example):
+        return start_program(shop, SPRING_MAIN_WEBAPPLICATIONTYPE="servlet")
+    shop.manage("add_staff")
+    shop.launch("web", shop.command("runserver", "--noreload", f"127.0.0.1:{shop.port}"), shop.environment())
+    return start_program(shop)
+
+
+def time_page(bench, framework, server):
+    """Each of --contracts is a payee, in the page's month and in the one before it."""
+    with shop_without_sales(bench, framework, server, bench.sizes.contracts) as shop:
+        add_sales(shop, 1)
+        month = shop.month
+        shop.month = f"{datetime.date.fromisoformat(f'{month}-01') - datetime.timedelta(days=1):%Y-%m}"
+        add_sales(shop, 1)
+        ask, approver = serve_page(shop), Approver(shop)
+        shop.month = month
+        ask("settle")
+        shop.database.admin.query("ANALYZE TABLE payout" if isinstance(shop.database, OnMysql) else "VACUUM ANALYZE")
+        approver.wait_for_list(month)
+        ask("read_list")
+
+        def read_page():
+            began = time.monotonic()
+            page = approver.read(month)
+            assert page.number("payees") == bench.sizes.contracts and "Previous (" in page.text
+            return time.monotonic() - began
+
+        seconds = {"page": [], "list": []}
+        for number in range(bench.sizes.rounds):
+            for side in in_turn(seconds, number):
+                seconds[side].append(read_page() if side == "page" else ask("read_list").seconds)
+    ratio, spread = ratio_of(seconds["page"], seconds["list"])
+    page_s, list_s = map(statistics.median, seconds.values())
+    return ratio, f"{spread}, {page_s:.2f} s against {list_s:.2f}"
+
+
+def approval_page(bench):
+    cases = {}
+    for label, framework, server in cases_of(bench):
+        cases[label] = time_page(bench, framework, server)
+        bench.tell(f"  {label}: {cases[label][1]}")
+    yield worst("approval_page_vs_list", cases)
+
+
 PARTS = {
     "example": lambda bench: jobs_of(bench, release.ROOT, "example"),
     "example-watch": lambda bench: jobs_of(bench, release.source(release.VERSIONS["0.7.0"]), "watch"),
     "example-transfers": transfers,
     "example-memory": memory,
+    "example-page": approval_page,
 }

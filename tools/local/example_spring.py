@@ -103,7 +103,7 @@ class Example(Shop):
         return ["java", *JVM_QUICK, "-jar", build(self.source), *words]
 
     def approval_url(self, month: str) -> str:
-        return f"{self.url}/payouts/{month}"
+        return f"{self.url}/approvals/royalties?period={month}"
 
     def start(self) -> None:
         self.launch("application", self.command(), self.environment())

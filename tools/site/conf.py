@@ -15,7 +15,7 @@ DRAWING = re.compile("[─│]")
 PARAGRAPH = re.compile(r"(?<=\n\n)(?!\d+\. |\* )[\w*`\[](?:[^\n]|\n(?![\n-]))*")
 BOLD = re.compile(r"\*\*(.+?)\*\*", re.S)
 JAVA_ARTIFACTS = ("leasehold-client", "leasehold-spring-boot-starter", "leasehold-test")
-PYTHON_PACKAGES = ("leasehold", "leasehold.django", "leasehold.testing")
+PYTHON_PACKAGES = ("leasehold", "leasehold.django", "leasehold.django.admin", "leasehold.testing")
 sys.path.insert(0, str(ROOT / "clients/python/src"))
 
 project = "Leasehold"

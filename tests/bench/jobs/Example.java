@@ -11,6 +11,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import leasehold.Leasehold;
 import leasehold.Transfer;
 import org.springframework.beans.factory.annotation.Autowired;
@@ -20,6 +21,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.transaction.support.TransactionTemplate;
 import org.springframework.util.Assert;
 
@@ -60,7 +62,9 @@ class Example implements CommandLineRunner {
     @Bean
     @ConditionalOnProperty("spring.autoconfigure.exclude")
     static BeanDefinitionRegistryPostProcessor removeBeansThatNeedLeasehold() {
-        return registry -> List.of("transfers", "payoutController").forEach(registry::removeBeanDefinition);
+        // Only the examples of earlier releases have the controller.
+        return registry -> Stream.of("transfers", "payoutController").filter(registry::containsBeanDefinition)
+                .forEach(registry::removeBeanDefinition);
     }
 
     @Override
@@ -73,6 +77,7 @@ class Example implements CommandLineRunner {
                 case "settle" -> beans.getBean(Royalties.class).settle();
                 case "settle_plainly" -> beans.getBean(PlainRoyalties.class)
                         .settle(new PlainJob(month, beans.getBean(TransactionTemplate.class)));
+                case "read_list" -> beans.getBean(Leasehold.class).job("royalties", month).sealedList().orElseThrow();
                 case "send" -> send(month);
                 case "send_plainly" -> sendPlainly(month);
                 default -> throw new IllegalArgumentException(verb);
@@ -86,7 +91,7 @@ class Example implements CommandLineRunner {
 
     private void send(String month) {
         String seal = beans.getBean(Leasehold.class).job("royalties", month).result().orElseThrow().seal();
-        beans.getBean(Approvals.class).save(new Approval(seal, "ann"));
+        beans.getBean(JdbcTemplate.class).update("INSERT INTO approval VALUES (?, 'ann')", seal);
         beans.getBean(Transfers.class).release();
     }
 

@@ -18,6 +18,7 @@ import leasehold.Leasehold;
 import leasehold.SealedList;
 import org.springframework.boot.SpringApplication;
 import org.springframework.context.ApplicationContext;
+import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.stereotype.Component;
 
 /** The twin of shop_host.py, for a copy of examples/spring. It is also the application's clock. */
@@ -49,7 +50,9 @@ public final class ShopHost extends Clock {
             case "timer" -> fireTimers(Instant.parse(argument));
             case "read_list" -> beans.getBean(Leasehold.class).job("royalties", argument).sealedList()
                     .map(ShopHost::describe).orElse(null);
-            default -> beans.getBean(Approvals.class).save(new Approval(words.get(2).asText(), "ann")).getApprover();
+            default -> beans.getBean(JdbcTemplate.class).update(
+                    "INSERT INTO approval SELECT ?, 'ann' FROM (SELECT count(*) AS n FROM approval WHERE seal = ?) "
+                            + "earlier WHERE n = 0", words.get(2).asText(), words.get(2).asText());
         };
     }
 

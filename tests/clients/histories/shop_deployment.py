@@ -21,7 +21,7 @@ from shops import mysql_shop, postgresql_shop
 from spring_builds import OPTIONAL, compile_java, join, libraries, starter
 from waiting import eventually
 
-UNUSED_CLASSES = ("FileCleanup", "PayoutController", "SellerController", "Security")
+UNUSED_CLASSES = ("FileCleanup", "SellerController", "Security")
 TIMER_INTERVAL = datetime.timedelta(minutes=10)
 
 

@@ -2,7 +2,11 @@
 """Each example's approval page in a real Chromium. The pictures are in build/test-files/."""
 
 import contextlib
+import csv
+import datetime
 import re
+import tempfile
+from pathlib import Path
 
 import pytest
 
@@ -14,13 +18,18 @@ from example_shops import SERVERS, add_sellers, copied_shop, sell
 from waiting import eventually
 
 WHO = ("--actor", "ann", "--reason", "a test")
-# Sends an approval from the present page, with the token against forgery that this page has, if it is wanted.
+# Submits an approval from the present page, with the tokens against forgery that this page has, except the omitted one.
 POST = """
-const [url, seal, withToken] = arguments, body = new URLSearchParams({seal});
-const token = document.querySelector('[name=csrfmiddlewaretoken], [name=_csrf]');
-if (withToken) body.set(token.name, token.value);
-return fetch(url, {method: 'POST', body}).then(answer => [answer.status, answer.url]);"""
+const [url, seal, omitted] = arguments;
+const form = Object.assign(document.createElement('form'), {method: 'post', action: url});
+form.append(Object.assign(document.createElement('input'), {name: 'seal', value: seal}));
+form.append(...[...document.querySelectorAll('input[name*=csrf]')].filter(token => token.name !== omitted));
+window.isOld = true;
+document.body.appendChild(form).submit();"""
+STATUS = "return !window.isOld && performance.getEntriesByType('navigation')[0].responseStatus"
 PAGE_WITH_TOKEN = {"django": "/admin/", "spring": "/login"}
+TOKENS = {"django": ["csrfmiddlewaretoken"], "spring": ["_csrf", "leasehold_csrf"]}
+NAMES = {1: '=SUM(1,2)<img id="injected" src=x>', 2: "(주)한빛 김똠방"}
 CURRENCY = {"django": "KRW", "spring": "USD"}
 
 
@@ -36,10 +45,10 @@ def read_an_unprotected_table(shop, framework):
 
 def seal_the_currency(shop, framework):
     if framework == "django":
-        edit(shop.source / "shop/jobs.py", "amount=Payout.amount)", 'amount=Payout.amount, currency="currency")')
+        edit(shop.source / "shop/jobs.py", "amount=Payout.amount,", 'amount=Payout.amount, currency="currency",')
     else:
         job = shop.source / "src/main/java/shop/Royalties.java"
-        edit(job, 'amount = "amount")', 'amount = "amount", currency = "currency")')
+        edit(job, 'amount = "amount",', 'amount = "amount", currency = "currency",')
 
 
 def log_in(browser, shop, name):
@@ -49,6 +58,22 @@ def log_in(browser, shop, name):
     browser.find("[name=password]").send_keys(shop.password)
     browser.press_enter_on("[name=password]")
     eventually(lambda: "login" not in browser.driver.current_url, 60, f"{name} is logged in")
+
+
+def post(browser, url, seal, omitted=None):
+    """Returns the status of the page at which the browser arrives."""
+    browser.run(POST, url, seal, omitted)
+    return eventually(lambda: browser.run(STATUS), 60, "the form is answered")
+
+
+def download(browser, name):
+    """Returns the file's rows. The first cell keeps the byte order mark."""
+    with tempfile.TemporaryDirectory() as folder:
+        browser.driver.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": folder})
+        browser.press_enter_on("#download")
+        file = Path(folder, name)
+        eventually(lambda: file.exists() and file.stat().st_size, 60, f"{name} has arrived")
+        return list(csv.reader(file.read_text(encoding="utf-8").splitlines()))
 
 
 def shown(browser):
@@ -74,6 +99,8 @@ def test_page__lets_only_an_approver_approve_the_amounts_that_it_has_shown(own_p
         read_an_unprotected_table(shop, framework)
         shop.set_up()
         add_sellers(shop, 4)
+        for seller, name in NAMES.items():
+            shop.database.admin.query("UPDATE seller SET name = %s WHERE id = %s", [name, seller])
         for seller, amount in {1: 1000, 2: 3000, 3: -100}.items():
             sell(shop, month, seller, amount)
         shop.start()
@@ -81,44 +108,58 @@ def test_page__lets_only_an_approver_approve_the_amounts_that_it_has_shown(own_p
         browser = shop.ending.enter_context(contextlib.closing(Browser(folder)))
 
         assert "2800" not in shown(browser.open(url))
-        assert "login" in browser.run(POST, url, seal, True)[1]
+        assert post(browser, url, seal) == 200 and "login" in browser.driver.current_url
         log_in(browser, shop, "bob")
         browser.wait_text("body", "Forbidden")
-        assert browser.open(shop.url + PAGE_WITH_TOKEN[framework]).run(POST, url, seal, True)[0] == 403
+        assert "Forbidden" in browser.open(f"{url}&download={seal}").text()
+        assert post(browser.open(shop.url + PAGE_WITH_TOKEN[framework]), url, seal) == 403
 
         log_in(browser, shop, "ann")
         browser.wait_text("#doubts", "[unprotected_read]")
-        listed = rf"pays 2800 {code} to 2 sellers.*Largest.*2 2100 {code}\n1 700 {code}\nNegative.*3 -70 {code}"
+        listed = rf"pays 2800 {code}. Payees: 2.*Largest.*\n2 .* 2100 {code}\n1 .* 700 {code}\nNegative.*3 Seller -70"
         assert re.search(listed, shown(browser), re.S)
-        assert "2 2,100" in browser.text()
-        assert browser.run(POST, url, seal, False)[0] == 403
-        browser.shoot("list")
+        assert f"2 {NAMES[2]} 2,100" in browser.text() and NAMES[1] in browser.text() and not browser.all("#injected")
+        cents = ".00" if code == "USD" else ""
+        assert download(browser, f"royalties-{month}.csv") == [
+            ["\ufeffreference", "payee", "name", "amount", "currency"],
+            [f"settlement/royalties/{month}/1", "1", f"'{NAMES[1]}", f"700{cents}", code],
+            [f"settlement/royalties/{month}/2", "2", NAMES[2], f"2100{cents}", code],
+        ]
+        for token in TOKENS[framework]:
+            assert post(browser.open(url), url, seal, omitted=token) == 403
 
         sell(shop, month, 1, 1000)
+        shop.wait_for(lambda: "[late_rows]" in browser.open(url).text("#warnings"), "the page shows the late sale")
+        browser.look()
+        browser.shoot("list")
         redo(3500)
         browser.press_enter_on("#approve")
         browser.wait_text("#error", "The amounts have changed")
         assert approvers() == [] and "pays 3500" in shown(browser)
         browser.press_enter_on("#approve")
         browser.wait_text("#approval", "Approved by ann")
-        assert approvers() == ["ann"] and shop.payments() == []
+        assert approvers() == ["ann"] and shop.payments() == [] and f"Not sent yet: 3500 {code}" in shown(browser)
         operate("dismiss", "--doubts")
         shop.wait_for(lambda: sorted(int(paid["amount"]) for paid in shop.payments()) == [1400, 2100], "both are paid")
+        assert f"Not sent yet: 0 {code}" in shown(browser.open(url))
 
         sell(shop, month, 2, -1000)
         sell(shop, month, 4, 100)
         redo(2870, "--despite", "send-royalties")
-        listed = rf"be sent: 70 {code}.*New since.*\n4 70 {code}\nPaid too much.*\n2 700 {code}"
+        listed = rf"Not sent yet: 70 {code}.*New since.*\n4 Seller 70 {code}\nPaid too much.*\n2 \D* 700 {code}"
         assert re.search(listed, shown(browser.open(url)), re.S)
         browser.shoot("redone")
 
         shop.database.admin.query("UPDATE payout SET amount = 9000 WHERE seller_id = 4")
-        assert "seal" in browser.open(url).text("#error") and not browser.all("#approve")
-        assert browser.open(shop.approval_url("2001-01")).text("#error") == "The month has not finished."
+        assert "leasectl explain" in browser.open(url).text("#error") and not browser.all("#approve")
+        assert "has not finished" in browser.open(shop.approval_url("2001-01")).text("#error")
 
 
-@pytest.mark.parametrize(("framework", "server"), [("django", "postgresql"), ("spring", "mariadb")])
-def test_page__shows_each_currency_of_the_seal(own_place, framework, server):
+@pytest.mark.parametrize(("framework", "server"), [("django", "mysql"), ("spring", "postgresql")])
+def test_page__shows_each_currency_of_the_seal_beside_the_previous_month(own_place, framework, server):
+    def read():
+        return " ".join(re.sub(r"<[^>]*>", " ", Approver(shop).wait_for_list(month).text).split())
+
     with copied_shop(own_place, framework, SERVERS[server]) as shop:
         seal_the_currency(shop, framework)
         shop.set_up()
@@ -127,11 +168,17 @@ def test_page__shows_each_currency_of_the_seal(own_place, framework, server):
         add_sellers(shop, 3)
         for seller, amount in {1: 1000, 2: 3000, 3: 100}.items():
             sell(shop, shop.month, seller, amount)
+        month = shop.month
+        shop.month = f"{datetime.date.fromisoformat(f'{month}-01') - datetime.timedelta(days=1):%Y-%m}"
+        sell(shop, shop.month, 1, 2000)
+        sell(shop, shop.month, 3, -100)
         shop.start()
 
-        page = Approver(shop).wait_for_list(shop.month)
-        text = " ".join(re.sub(r"<[^>]*>", " ", page.text).split())
-        euros = {"django": "2,100 EUR", "spring": "2,100.00 EUR"}[framework]
-        assert f"The month pays {euros} and 770 JPY to 3 sellers" in text
-        assert f"2 {euros} 1 700 JPY 3 70 JPY" in text
+        text = read()
+        assert "The period pays 2,100.00 EUR and 770 JPY . Payees: 3" in text
+        assert f"This period Previous ({shop.month}) 2,100.00 EUR 0.00 EUR 770 JPY 1,400 JPY" in text
+        assert "2 Seller 2,100.00 EUR 1 Seller 700 JPY 3 Seller 70 JPY" in text
         assert CURRENCY[framework] not in text
+
+        shop.database.admin.query("UPDATE payout SET amount = 5 WHERE period = %s", [shop.month])
+        assert f"The totals of {shop.month} are not shown" in read()

@@ -1,5 +1,16 @@
 package shop;
 
-import org.springframework.data.jpa.repository.JpaRepository;
+import java.util.stream.Collectors;
+import leasehold.spring.ApprovalPage;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
 
-interface Approvals extends JpaRepository<Approval, String> {}
+@Configuration
+class Approvals {
+    @Bean
+    ApprovalPage approvalPage(Sellers sellers) {
+        return new ApprovalPage("royalties").role("APPROVER").currency("USD")
+                .payeeNames(ids -> sellers.findAllById(ids.stream().map(Long::valueOf).toList()).stream()
+                        .collect(Collectors.toMap(Seller::getId, Seller::getName)));
+    }
+}

@@ -1,7 +1,6 @@
 package shop;
 
 import java.math.BigDecimal;
-import java.util.List;
 import org.springframework.data.jpa.repository.JpaRepository;
 import org.springframework.data.jpa.repository.Query;
 
@@ -11,7 +10,4 @@ interface Payouts extends JpaRepository<Payout, Long> {
 
     @Query("SELECT COALESCE(SUM(amount), 0) FROM Payout WHERE period = :period")
     BigDecimal amount(String period);
-
-    @Query("SELECT DISTINCT period FROM Payout ORDER BY period DESC LIMIT 12")
-    List<String> latestPeriods();
 }

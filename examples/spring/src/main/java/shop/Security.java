@@ -20,10 +20,9 @@ class Security {
     @Bean
     SecurityFilterChain rules(HttpSecurity http) throws Exception {
         http.authorizeHttpRequests(requests -> requests
-                .requestMatchers("/payouts/**").hasRole("APPROVER")
                 .requestMatchers(OPEN).permitAll()
                 .anyRequest().authenticated());
-        http.formLogin(login -> login.defaultSuccessUrl("/payouts"));
+        http.formLogin(login -> login.defaultSuccessUrl("/approvals/royalties"));
         http.csrf(csrf -> csrf.ignoringRequestMatchers(OPEN));
         return http.build();
     }

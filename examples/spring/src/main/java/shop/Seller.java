@@ -37,6 +37,10 @@ class Seller {
         return id;
     }
 
+    String getName() {
+        return name;
+    }
+
     String getAccount() {
         return account;
     }

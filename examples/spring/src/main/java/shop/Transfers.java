@@ -3,6 +3,7 @@ package shop;
 import leasehold.Leasehold;
 import leasehold.Sender;
 import leasehold.Transfer;
+import leasehold.spring.ApprovalPage;
 import leasehold.spring.ItemHandler;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.stereotype.Component;
@@ -10,21 +11,20 @@ import org.springframework.stereotype.Component;
 @Component
 class Transfers {
     private final Leasehold leasehold;
-    private final Approvals approvals;
+    private final ApprovalPage approvalPage;
     private final Sellers sellers;
     private final Bank bank;
 
-    Transfers(Leasehold leasehold, Approvals approvals, Sellers sellers, Bank bank) {
+    Transfers(Leasehold leasehold, ApprovalPage approvalPage, Sellers sellers, Bank bank) {
         this.leasehold = leasehold;
-        this.approvals = approvals;
+        this.approvalPage = approvalPage;
         this.sellers = sellers;
         this.bank = bank;
     }
 
     @Scheduled(cron = "${shop.cron:0 */10 * * * *}")
     public void release() {
-        leasehold.job("send-royalties").after("royalties")
-                .release("transfers", result -> approvals.existsById(result.seal()));
+        leasehold.job("send-royalties").after("royalties").release("transfers", approvalPage::isApproved);
     }
 
     @ItemHandler(kind = "transfers", concurrency = "8")

@@ -4,14 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.math.BigDecimal;
 import java.time.Instant;
-import leasehold.SealedList;
 import leasehold.TestLeasehold;
 import leasehold.spring.InProcessLeasehold;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
-import org.springframework.http.HttpStatus;
+import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.test.context.DynamicPropertyRegistry;
 import org.springframework.test.context.DynamicPropertySource;
 import org.springframework.test.context.TestPropertySource;
@@ -25,7 +24,7 @@ class TransfersTest {
     @Autowired TestLeasehold leasehold;
     @Autowired Royalties royalties;
     @Autowired Transfers transfers;
-    @Autowired PayoutController approver;
+    @Autowired JdbcTemplate jdbc;
     @Autowired Sellers sellers;
     @Autowired Sales sales;
 
@@ -46,14 +45,12 @@ class TransfersTest {
         String silent = transferTo("silent");
         String closed = transferTo("closed");
         leasehold.setTime(Instant.parse("2026-07-02T00:00:00Z"));
-        assertThat(approver.show("2026-06").getStatus()).isEqualTo(HttpStatus.NOT_FOUND);
         royalties.settle();
-        assertThat(approver.approve("2026-06", "an old seal", () -> "ann").getStatus()).isEqualTo(HttpStatus.CONFLICT);
+        approve("an old seal");
         transfers.release();
         assertThat(leasehold.state("settlement", "send-royalties/2026-06")).isNotEqualTo("finished");
 
-        SealedList shown = (SealedList) approver.show("2026-06").getModel().get("list");
-        approver.approve("2026-06", shown.seal(), () -> "ann");
+        approve(leasehold.client().job("royalties", "2026-06").sealedList().orElseThrow().seal());
         transfers.release();
         assertThat(leasehold.await("transfers", open)).isEqualTo("finished");
         assertThat(leasehold.await("transfers", silent)).isEqualTo("finished");
@@ -61,6 +58,10 @@ class TransfersTest {
         assertThat(BANK.paid).containsExactlyInAnyOrder(
                 new Bank.Order("open", new BigDecimal("70.00"), open),
                 new Bank.Order("silent", new BigDecimal("70.00"), silent));
+    }
+
+    private void approve(String seal) {
+        jdbc.update("INSERT INTO approval (seal, approver) VALUES (?, 'ann')", seal);
     }
 
     /** Adds a seller who has earned 70 in June, and returns the reference of the seller's transfer. */
