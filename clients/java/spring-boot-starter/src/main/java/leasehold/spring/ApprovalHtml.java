@@ -42,8 +42,8 @@ final class ApprovalHtml {
             <div id="doubts" class="alert">The amounts may be wrong. Even if you approve them, nothing is sent unless an
             operator has dismissed these doubts. <code>leasectl stuck</code> says how.""";
     private static final String WARNINGS = """
-            <div id="warnings" class="alert">The period has warnings. If one is unclear, ask an operator to run
-            <code>leasectl stuck</code>.""";
+            <div id="warnings" class="alert">The period has warnings. After a late change, its release may wait for an
+            operator even if you approve it. <code>leasectl stuck</code> says what to do.""";
     private static final String TOTAL = """
             <p>The period pays <strong id="total">%s</strong>. Payees: <strong id="payees">%s</strong>.
             <a id="download" href="%s">Download the list</a></p>""";
@@ -88,8 +88,14 @@ final class ApprovalHtml {
         if (approver != null || list.preview() != null) {
             add("<p>Not sent yet: <strong id=\"unsent\">%s</strong></p>", review.unsent());
         }
+        if (list.preview() != null && !list.preview().stopped().isEmpty()) {
+            paragraph("The refused or returned payments below are unpaid too.");
+        }
         if (approver == null && list.preview() != null) {
-            paragraph("The period has been released before. What is paid is not sent again.");
+            paragraph("The period has been released before.");
+        }
+        if (approver != null && list.preview() == null) {
+            add("<p>Its release has not begun. If that lasts, ask an operator to run <code>leasectl stuck</code>.</p>");
         }
     }
 
