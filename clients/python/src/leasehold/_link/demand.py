@@ -51,6 +51,8 @@ class Demand:
 
     def abandon(self) -> None:
         self._closed_at = -math.inf
+        if self._is_closing and self._is_cut_off():
+            self._link.forget(self._claims[self._refresh])
 
     def take(self, grant: Json) -> float:
         """Counts the grant and returns when its claim was sent."""

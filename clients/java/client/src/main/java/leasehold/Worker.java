@@ -141,6 +141,7 @@ public final class Worker implements AutoCloseable {
         } finally {
             link.monitor.run(() -> {
                 tick(Link.now());
+                demand.abandon();
                 renewals.loseAll();
                 List.copyOf(inHand).forEach(item ->
                         settle(item, item.attempt.hasReached(Attempt.Phase.REPORTING) ? "unanswered" : "lost"));

@@ -69,6 +69,13 @@ public final class Demand {
         claim(0);
     }
 
+    /** Keeps the link from waiting for a last claim that cannot be delivered. */
+    public void abandon() {
+        if (isClosing && isCutOff()) {
+            link.forget(claims.get(refresh));
+        }
+    }
+
     /** Counts the grant and returns when its claim was sent. */
     public long take(JsonNode grant) {
         unansweredSince = Command.NEVER;

@@ -1,12 +1,17 @@
 package leasehold.internal.link;
 
 import java.lang.reflect.Field;
+import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import leasehold.internal.text.Messages;
+import org.apache.kafka.clients.FetchSessionHandler;
 import org.apache.kafka.clients.Metadata;
 import org.apache.kafka.clients.NetworkClient;
 import org.slf4j.Logger;
@@ -23,12 +28,13 @@ final class OutageLog {
     static final long REPEAT_MS = 60_000;
     /** A failure after so long a silence is explained again. */
     private static final long NEW_OUTAGE_MS = 300_000;
-    /** These fields lead from a producer or a consumer to its NetworkClient and its Metadata. */
-    private static final Set<String> PARTS = Set.of("delegate", "sender", "client", "metadata");
+    /** These fields lead from a producer or a consumer to its parts that log failed connections. */
+    private static final Set<String> PARTS =
+            Set.of("delegate", "sender", "client", "metadata", "fetcher", "sessionHandlers");
     private static final Pattern FAILURE =
             Pattern.compile("could not be established|^Error connecting to node|connection setup timeout");
-    private static final Pattern CONSEQUENCE =
-            Pattern.compile("^(Node|Bootstrap broker) .* disconnected|^Rebootstrapping|^Cancelled in-flight");
+    private static final Pattern CONSEQUENCE = Pattern.compile(
+            "^(Node|Bootstrap broker) .* disconnected|^Rebootstrapping|^Cancelled in-flight|^Error sending fetch");
 
     private long loggedAt = -NEW_OUTAGE_MS;
 
@@ -36,38 +42,53 @@ final class OutageLog {
     <T> T attachTo(T client) {
         try {
             if (!Link.LOG.isDebugEnabled()) {
-                wrapLoggersOf(client);
+                wrapLoggersOf(client, client);
             }
-        } catch (IllegalAccessException | RuntimeException closed) {
+        } catch (IllegalAccessException | RuntimeException | LinkageError closed) {
             Link.LOG.info("Kafka's client will log each failed connection: {}", closed.toString());
         }
         return client;
     }
 
-    private void wrapLoggersOf(Object part) throws IllegalAccessException {
-        if (part == null) {
+    private void wrapLoggersOf(Object part, Object client) throws IllegalAccessException {
+        if (part instanceof Map<?, ?> sessions) {
+            for (Object session : sessions.values()) {
+                wrapLoggersOf(session, client);
+            }
             return;
         }
-        boolean logsConnections = part instanceof NetworkClient || part instanceof Metadata;
-        Class<?> type = part instanceof Metadata ? Metadata.class : part.getClass();
-        for (Field field : type.getDeclaredFields()) {
+        boolean logsConnections =
+                part instanceof NetworkClient || part instanceof Metadata || part instanceof FetchSessionHandler;
+        for (Field field : fieldsOf(part)) {
             if (logsConnections && field.getType() == Logger.class) {
                 field.setAccessible(true);
-                field.set(part, wrap((Logger) field.get(part)));
+                field.set(part, wrap((Logger) field.get(part), client));
             } else if (!logsConnections && PARTS.contains(field.getName())) {
                 field.setAccessible(true);
-                wrapLoggersOf(field.get(part));
+                wrapLoggersOf(field.get(part), client);
             }
         }
     }
 
-    private Object wrap(Logger original) {
-        return Proxy.newProxyInstance(Logger.class.getClassLoader(), new Class<?>[] {Logger.class},
-                (proxy, method, arguments) -> absorbs(method, arguments) ? null : method.invoke(original, arguments));
+    private static List<Field> fieldsOf(Object part) {
+        List<Field> fields = new ArrayList<>();
+        for (Class<?> type = part == null ? null : part.getClass(); type != null; type = type.getSuperclass()) {
+            fields.addAll(List.of(type.getDeclaredFields()));
+        }
+        return fields;
+    }
+
+    private Object wrap(Logger original, Object client) {
+        if (Proxy.isProxyClass(original.getClass())) {
+            return original;
+        }
+        InvocationHandler filter = (proxy, method, arguments) ->
+                absorbs(method, arguments, client) ? null : method.invoke(original, arguments);
+        return Proxy.newProxyInstance(Logger.class.getClassLoader(), new Class<?>[] {Logger.class}, filter);
     }
 
     /** Every other line passes, such as that of a failed login. */
-    private boolean absorbs(Method method, Object[] arguments) {
+    private boolean absorbs(Method method, Object[] arguments, Object client) {
         boolean isShown = method.getName().equals("warn") || method.getName().equals("info");
         if (!isShown || !(arguments[0] instanceof String format)) {
             return false;
@@ -75,6 +96,7 @@ final class OutageLog {
         if (!FAILURE.matcher(format).find()) {
             return CONSEQUENCE.matcher(format).find();
         }
+        attachTo(client); // A consumer has begun fetch sessions since. This is the thread that polls it.
         Object[] values = Arrays.copyOfRange(arguments, 1, arguments.length);
         if (values.length == 1 && values[0] instanceof Object[] several) {
             values = several;
