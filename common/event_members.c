@@ -184,7 +184,7 @@ static bool read_cause(struct reading *reading, const struct member *member, con
 }
 
 static enum event_reason check_report_code(struct slice text) {
-    return check_choice(text, (const char *const[]){"waiting", "foreign", "blocked", "changed", "unprotected", "unprepared", "lost", "new", "deleter", NULL});
+    return check_choice(text, (const char *const[]){"waiting", "foreign", "blocked", "changed", "unprotected", "unprepared", "lost", "new", "deleter", "holds", NULL});
 }
 
 static bool read_report_code(struct reading *reading, const struct member *member, const json_t *value) {
@@ -488,6 +488,7 @@ static const struct member retry_members[] = {
     TRANSFER,
 };
 #define CAUSE {"cause", read_cause, false, AT(resolution), 0, 0}
+static const struct member pause_members[] = {ACTION, CAUSE};
 static const struct member dismiss_members[] = {
     ACTION, {"what", read_id, false, AT(code), 0, 0}, {"seen", read_id, false, AT(seen), 0, 0}, CAUSE,
 };
@@ -702,7 +703,7 @@ static const struct members members_of[LEASE_COMMAND_COUNT] = {
     [LEASE_COMMAND_CANCEL] = {ROWS(close_members), finish_restart},
     [LEASE_COMMAND_LEAVE] = {ROWS(leave_members), NULL},
     [LEASE_COMMAND_RETRY] = {ROWS(retry_members), finish_restart},
-    [LEASE_COMMAND_PAUSE] = {ROWS(action_members), NULL},
+    [LEASE_COMMAND_PAUSE] = {ROWS(pause_members), NULL},
     [LEASE_COMMAND_RESUME] = {ROWS(action_members), NULL},
     [LEASE_COMMAND_DISMISS] = {ROWS(dismiss_members), NULL},
     [LEASE_COMMAND_RETIRE] = {ROWS(action_members), NULL},

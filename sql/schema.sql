@@ -40,6 +40,16 @@ CREATE TABLE lease.application_fault (
   CONSTRAINT application_fault_problem_check CHECK (problem = ANY (ARRAY['setup_differs'::text, 'not_adopted'::text, 'name_taken'::text]))
 );
 
+-- The released periods of which not every transfer is known to have had an item.
+CREATE TABLE lease.arriving_release (
+  kind text COLLATE "C" NOT NULL,
+  lease text COLLATE "C" NOT NULL,
+  count_at timestamp with time zone,   -- when its items are next counted; NULL until the last one has arrived
+  CONSTRAINT arriving_release_lease_kind_fkey FOREIGN KEY (lease, kind) REFERENCES lease.period_history(lease, kind) ON DELETE CASCADE,
+  CONSTRAINT arriving_release_pkey PRIMARY KEY (lease, kind)
+);
+CREATE INDEX arriving_release_due ON lease.arriving_release USING btree (count_at);
+
 CREATE TABLE lease.attempt (
   topic text COLLATE "C" NOT NULL,
   partition integer NOT NULL,
@@ -205,6 +215,16 @@ CREATE TABLE lease.edit_inbox (
   park_ms bigint,
   CONSTRAINT edit_inbox_command_check CHECK (command = ANY (ARRAY['edit'::text, 'cancel'::text])),
   CONSTRAINT edit_inbox_pkey PRIMARY KEY (no)
+);
+
+-- The large numbers of finished and cancelled leases, as they were last counted.
+CREATE TABLE lease.ended_total (
+  kind text COLLATE "C" NOT NULL,
+  state text COLLATE "C" NOT NULL,
+  count bigint NOT NULL,
+  items bigint NOT NULL,
+  counted_at timestamp with time zone NOT NULL,
+  CONSTRAINT ended_total_pkey PRIMARY KEY (kind, state)
 );
 
 -- Requests made with lease.enqueue that no coordinator has decided yet.
@@ -471,6 +491,7 @@ CREATE TABLE lease.kind (
   brake_after integer,   -- pool: failures in a row after which only probes are granted. 0: never. NULL: 10 with bundles, else 0.
   outbox_of text,   -- the application whose forwarder must feed it
   generation_floor integer,   -- after an adoption, the lowest generation of a run that is started again
+  pause_cause text,   -- restore, while only leasectl outbox restored has asked for the pause
   CONSTRAINT backoff_within_maximum CHECK (backoff_base_ms <= backoff_max_ms AND backoff_max_ms <= 86400000),
   CONSTRAINT brakes_admit_work CHECK (rate > 0 AND budget > 0 AND brake_after >= 0),
   CONSTRAINT budget_has_interval CHECK (budget_ms >= 1000 AND budget_ms <= '2592000000'::bigint),
@@ -556,11 +577,12 @@ CREATE INDEX bundle_ready ON lease.lease USING btree (kind, (must_split IS TRUE)
 CREATE INDEX lease_by_holder ON lease.lease USING btree (holder, state) WHERE holder IS NOT NULL;
 CREATE INDEX lease_by_state ON lease.lease USING btree (state, kind, lease);
 CREATE INDEX lease_case ON lease.lease USING btree (since) WHERE state = 'held'::text AND (claim_id IS NULL OR check_at IS NULL) OR state = 'free'::text AND claim_id IS NOT NULL;
-CREATE INDEX lease_dead ON lease.lease USING btree (ended_at) WHERE state = 'dead'::text;
+CREATE INDEX lease_dead ON lease.lease USING btree (ended_at) WHERE state = 'dead'::text AND dismissed_at IS NULL;
+CREATE INDEX lease_dead_open ON lease.lease USING btree (kind, lease) WHERE state = 'dead'::text AND (dismissed_at IS NULL OR ((health).code = ANY (ARRAY['withheld'::text, 'held'::text, 'waiting'::text])));
 CREATE INDEX lease_ended ON lease.lease USING btree (kind, ended_at) WHERE ended_at IS NOT NULL;
 CREATE INDEX lease_expired ON lease.lease USING btree (kind, ready_at, lease) WHERE state = 'ready'::text AND claim_id IS NOT NULL;
 CREATE INDEX lease_free ON lease.lease USING btree (kind, freed_at) WHERE state = 'free'::text;
-CREATE INDEX lease_job ON lease.lease USING btree (kind) WHERE (health).failed_at IS NOT NULL OR (health).expect_every_ms IS NOT NULL OR (health).unfinished_since IS NOT NULL OR (health).job IS NOT NULL;
+CREATE INDEX lease_job ON lease.lease USING btree (kind, ((health).job) COLLATE "C") WHERE ((health).failed_at IS NOT NULL OR (health).expect_every_ms IS NOT NULL OR (health).unfinished_since IS NOT NULL OR (health).job IS NOT NULL) AND ((health).job IS NULL OR state <> 'finished'::text);
 CREATE INDEX lease_over_rows ON lease.lease USING btree (fence) WHERE (guarded OR covering IS NOT NULL) AND (state = 'held'::text OR state = 'free'::text AND claim_id IS NOT NULL AND NOT overtaken);
 CREATE INDEX lease_ready ON lease.lease USING btree (kind, ready_at, lease) WHERE state = 'ready'::text;
 CREATE INDEX lease_to_check ON lease.lease USING btree (check_at) WHERE check_at IS NOT NULL;
@@ -739,6 +761,7 @@ CREATE TABLE lease.period_attempt (
   CONSTRAINT period_attempt_lease_kind_fkey FOREIGN KEY (lease, kind) REFERENCES lease.period_history(lease, kind) ON DELETE CASCADE,
   CONSTRAINT period_attempt_pkey PRIMARY KEY (lease, kind, number)
 );
+CREATE INDEX period_attempt_by_prefix ON lease.period_attempt USING btree ("left"(result #>> '{transfers,kind}'::text[], 40) COLLATE "C", "left"(result #>> '{transfers,prefix}'::text[], 400) COLLATE "C") WHERE result ? 'transfers'::text;
 
 -- The periods of jobs, for operators. It outlasts their leases and the journal.
 CREATE TABLE lease.period_history (
@@ -760,6 +783,8 @@ CREATE TABLE lease.period_history (
 );
 CREATE INDEX period_doubted ON lease.period_history USING btree (changed_at) WHERE result ?& '{seal,doubts}'::text[] AND doubts_dismissed_by IS NULL;
 CREATE INDEX period_history_by_job ON lease.period_history USING btree (job, kind, changed_at);
+CREATE INDEX period_history_by_name ON lease.period_history USING btree (job, lease);
+CREATE INDEX period_in_use ON lease.period_history USING btree (job, kind) WHERE NOT is_retired;
 CREATE INDEX period_released ON lease.period_history USING btree (changed_at) WHERE result ? 'transfers'::text;
 
 -- What is wrong with a period outside any attempt, until it is granted, ends or is dismissed.
@@ -777,10 +802,20 @@ CREATE TABLE lease.period_report (
   CONSTRAINT report_has_known_code CHECK (code = ANY (ARRAY['waiting'::text, 'foreign'::text, 'blocked'::text, 'changed'::text, 'left'::text, 'unprotected'::text, 'unprepared'::text]))
 );
 
+-- The leases that ended before this time stay for good, as long as the kind has these calendars.
+CREATE TABLE lease.purge_start (
+  kind text COLLATE "C" NOT NULL,
+  at timestamp with time zone NOT NULL,
+  calendars text[] NOT NULL,
+  noted_on date NOT NULL,
+  CONSTRAINT purge_start_pkey PRIMARY KEY (kind)
+);
+
 -- The highest generation among the purged leases of each kind.
 CREATE TABLE lease.purged_generation (
   kind text COLLATE "C" NOT NULL,
   generation integer NOT NULL,
+  ended_at timestamp with time zone,   -- the latest end among those leases
   CONSTRAINT purged_generation_pkey PRIMARY KEY (kind)
 );
 
@@ -793,6 +828,14 @@ CREATE TABLE lease.purged_name (
   CONSTRAINT purged_name_pkey PRIMARY KEY (lease, kind)
 );
 CREATE INDEX purged_name_by_fence ON lease.purged_name USING btree (fence);
+
+-- The transfers that operators have just stopped while they were on hold.
+CREATE TABLE lease.recent_stop (
+  kind text COLLATE "C" NOT NULL,
+  lease text COLLATE "C" NOT NULL,
+  at timestamp with time zone NOT NULL,
+  CONSTRAINT recent_stop_pkey PRIMARY KEY (kind, lease)
+);
 
 -- What the output topics said about a lease whose decisions were lost.
 CREATE TABLE lease.recovered (

@@ -113,7 +113,7 @@ static void describe_words(const char *words, struct buf *buf) {
 }
 
 static void describe_parameter(const struct report_parameter *parameter, struct buf *buf) {
-    bool is_number = parameter->type == REPORT_MS || parameter->type == REPORT_NUMBER;
+    bool is_number = parameter->type == REPORT_MS || parameter->type == REPORT_NUMBER || parameter->type == REPORT_COUNT;
     buf_appendf(buf, "{\"name\":\"%s\",\"in\":\"query\",", parameter->name);
     if (parameter->type != REPORT_TEXT)
         buf_appendf(buf, "\"description\":\"%s\",", report_type_form(parameter->type));

@@ -12,10 +12,22 @@ enum { STEP = 12, LEFT = 26, TOP = 14, YEAR_SIZE = 4 };
 /* The mark tells the state without its color. */
 static const struct {
     const char *name, *mark;
-} states[] = {
-    {"finished", ""},   {"running", "▸"},    {"due", ""},          {"open", ""},     {"closed", "–"},
-    {"owed", "!"},      {"unfinished", "!"}, {"late_change", "~"}, {"refused", "!"}, {"blocked", "×"},
-    {"cancelled", "×"}, {"failed", "×"},     {"sending", "▸"},     {"doubted", "?"}, {"awaiting_approval", "…"}};
+} states[] = {{"finished", ""},
+              {"running", "▸"},
+              {"due", ""},
+              {"open", ""},
+              {"closed", "–"},
+              {"owed", "!"},
+              {"unfinished", "!"},
+              {"late_change", "~"},
+              {"refused", "!"},
+              {"blocked", "×"},
+              {"cancelled", "×"},
+              {"failed", "×"},
+              {"sending", "▸"},
+              {"doubted", "?"},
+              {"needs_operator", "!"},
+              {"awaiting_approval", "…"}};
 enum { STATES = sizeof states / sizeof *states };
 
 struct cell {
@@ -32,10 +44,17 @@ static bool has_year(const char *period) {
     return strspn(period, "0123456789") >= YEAR_SIZE;
 }
 
+void grid_read_period(const struct report_rows *periods, size_t row, const char **ret_values) {
+    report_read(periods, row, ret_values);
+    const char **state = &ret_values[rows_column(periods->report, "state")];
+    if (strcmp(*state, "sending") == 0 && ret_values[rows_column(periods->report, "needs_operator")] != NULL)
+        *state = "needs_operator";
+}
+
 static struct cell read_cell(const struct report_rows *periods, size_t row) {
     const char *values[OUTPUT_COLUMNS_MAX];
     const struct report *report = periods->report;
-    report_read(periods, row, values);
+    grid_read_period(periods, row, values);
     struct cell cell = {values[rows_column(report, "id")],
                         values[rows_column(report, "period")],
                         values[rows_column(report, "state")],

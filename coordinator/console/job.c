@@ -1,6 +1,7 @@
 /* See job.h. */
 #include "coordinator/console/job.h"
 
+#include "common/log.h"
 #include "coordinator/console/controls.h"
 #include "coordinator/console/grid.h"
 #include "coordinator/console/html.h"
@@ -13,11 +14,12 @@
 #include <string.h>
 
 enum {
-    GRID_PERIODS = 1500, /* four years of days; job_figures.sql has the same */
+    GRID_PERIODS = 1500, /* four years of days */
+    RECENT_PERIODS = 36, /* The page refreshes itself, so it has more only on request. */
     PLOTS = 6,
     TABLE_PERIODS = 14,
     OPEN_PERIODS = 5,
-    RELEASED_PERIODS = 3, /* counting reads all of their transfers */
+    RELEASED_PERIODS = 3,
     LISTED_TRANSFERS = 20,
 };
 
@@ -43,7 +45,7 @@ static const struct report report_figures = {
     .name = "job_figures",
     .columns = figure_columns,
     .column_count = FIGURE_COLUMNS,
-    .parameters = {{.name = "kind"}, {.name = "job"}},
+    .parameters = {{.name = "kind"}, {.name = "job"}, {.name = "recent", .type = REPORT_COUNT}},
 };
 
 /* ---- plots ---- */
@@ -121,7 +123,7 @@ static void append_table(const struct report_rows *periods, const size_t *rows, 
     rows_append_heads(page, report, filled);
     buf_append_text(page, "</tr></thead><tbody>");
     for (size_t i = 0; i < count; i++) {
-        report_read(periods, rows[i], values);
+        grid_read_period(periods, rows[i], values);
         buf_append_text(page, "<tr>");
         rows_append_cells(page, report, filled, values);
         buf_append_text(page, "</tr>");
@@ -139,7 +141,7 @@ static void append_open(const struct report_rows *periods, struct buf *page) {
         for (size_t row = 0; row < periods->count && count < OPEN_PERIODS; row++) {
             report_read(periods, row, values);
             bool is_running = strcmp(values[rows_column(periods->report, "state")], "running") == 0;
-            if (pass == 0 ? is_running : !is_running && values[rows_column(periods->report, "advice")] != NULL)
+            if (pass == 0 ? is_running : !is_running && values[rows_column(periods->report, "cause")] != NULL)
                 rows[count++] = row;
         }
     if (count == 0)
@@ -178,18 +180,48 @@ static void append_open_transfers(const struct console *console, const struct re
                 left->is_cut ? "the others, and " : "");
 }
 
+/* The total stands before the counts, and the counts that need an operator stand together. */
+static void append_counts(const struct report_rows *counts, struct buf *page) {
+    static const struct {
+        const char *name;
+        bool needs_operator;
+    } shown[] = {{"amount", false},   {"sent", false},   {"waiting", false}, {"held", false},
+                 {"withheld", false}, {"refused", true}, {"returned", true}, {"undecided", true},
+                 {"differs", true},   {"failed", true},  {"dropped", false}, {"purged", false}};
+    const struct report *report = counts->report;
+    const char *values[OUTPUT_COLUMNS_MAX];
+    bool only_period[OUTPUT_COLUMNS_MAX] = {false};
+    only_period[rows_column(report, "period")] = true;
+    buf_append_text(page, "<table><thead><tr>");
+    rows_append_heads(page, report, only_period);
+    for (size_t i = 0; i < sizeof shown / sizeof *shown; i++)
+        buf_appendf(page, "<th scope=\"col\" class=\"number\">%s</th>",
+                    report->columns[rows_column(report, shown[i].name)].title);
+    buf_append_text(page, "</tr></thead><tbody>");
+    for (size_t row = 0; row < counts->count; row++) {
+        report_read(counts, row, values);
+        buf_append_text(page, "<tr>");
+        rows_append_cells(page, report, only_period, values);
+        for (size_t i = 0; i < sizeof shown / sizeof *shown; i++) {
+            size_t column = rows_column(report, shown[i].name);
+            const char *value = values[column] != NULL ? values[column] : "";
+            bool is_marked = shown[i].needs_operator && strcmp(value, "0") != 0;
+            buf_appendf(page, "<td data-name=\"%s\" class=\"number%s\">", report->columns[column].title,
+                        is_marked ? " needs_operator" : "");
+            html_append(page, value);
+            buf_append_text(page, "</td>");
+        }
+        buf_append_text(page, "</tr>");
+    }
+    buf_append_text(page, "</tbody></table>");
+}
+
 /* For a release: the counts of its last periods, and the open transfers of the oldest that are still being sent. */
 static void append_transfers(struct console *console, const struct report_rows *periods, const char *kind,
                              const char *job, struct buf *page) {
-    static const char *const count_names[] = {"period",  "amount",   "waiting",   "sent",    "held",
-                                              "refused", "returned", "undecided", "differs", "withheld",
-                                              "failed",  "dropped",  "purged",    NULL};
     const char *values[OUTPUT_COLUMNS_MAX];
-    size_t rows[RELEASED_PERIODS];
     struct report_rows counts = {0};
     struct error error;
-    for (size_t i = 0; i < RELEASED_PERIODS; i++)
-        rows[i] = i;
     bool is_ok = console_ask(console, &report_transfer_counts, REPORT_SHORT, (const char *const[]){kind, job},
                              RELEASED_PERIODS, &counts, &error);
     if (is_ok && counts.count == 0) {
@@ -198,7 +230,7 @@ static void append_transfers(struct console *console, const struct report_rows *
     }
     buf_append_text(page, "<section id=\"transfers\"><h2>Transfers</h2>");
     if (is_ok)
-        append_table(&counts, rows, counts.count, count_names, page);
+        append_counts(&counts, page);
     for (size_t row = 0, shown = 0; is_ok && row < periods->count && shown < RELEASED_PERIODS; row++) {
         struct report_rows left = {0};
         report_read(periods, row, values);
@@ -243,6 +275,13 @@ static void append_latest(const struct report_rows *periods, const char *kind, c
 
 /* ---- the page ---- */
 
+static void append_history_link(const char *kind, const char *job, struct buf *page) {
+    buf_appendf(page, "<p class=\"quiet\">The grid has the last %d periods, and the open ones. <a href=\"",
+                RECENT_PERIODS);
+    html_append_job_address(page, kind, job);
+    buf_appendf(page, "&amp;recent=%d\">Show the history</a></p>", GRID_PERIODS);
+}
+
 bool job_has_name(struct console *console, const char *kind, const char *name) {
     struct report_rows rows = {0};
     struct error unread; /* the lease's page reports it */
@@ -259,15 +298,19 @@ bool job_has_name(struct console *console, const char *kind, const char *name) {
     return is_job;
 }
 
-void job_append_page(struct console *console, const char *kind, const char *job, const char *before,
+void job_append_page(struct console *console, const char *kind, const char *job, const char *before, const char *recent,
                      struct http_reply *reply) {
     struct buf *page = &reply->body;
     struct report_rows about = {0}, periods = {0}, figures = {0}, latest = {0};
     struct error error;
-    const char *const all[] = {kind, job, NULL, NULL}, *const earlier[] = {kind, job, NULL, before};
+    const char *count = recent != NULL ? recent : LOG_N(RECENT_PERIODS);
+    const char *const all[] = {kind, job, NULL, NULL, count};
+    const char *const earlier[] = {kind, job, NULL, before, NULL};
+    const char *const plotted[] = {kind, job, count};
     if (!console_ask(console, &report_job, REPORT_SHORT, all, 1, &about, &error) ||
         !console_ask(console, &report_periods, REPORT_SHORT, all, GRID_PERIODS, &periods, &error) ||
-        !console_ask(console, &report_figures, REPORT_SHORT, all, (int64_t)GRID_PERIODS * PLOTS, &figures, &error) ||
+        !console_ask(console, &report_figures, REPORT_SHORT, plotted, (int64_t)GRID_PERIODS * PLOTS, &figures,
+                     &error) ||
         !console_ask(console, &report_periods, REPORT_SHORT, earlier, TABLE_PERIODS, &latest, &error)) {
         pages_append_fault(&error, reply);
     } else if (about.count == 0) {
@@ -281,6 +324,8 @@ void job_append_page(struct console *console, const char *kind, const char *job,
         grid_draw(&periods, page);
         if (periods.is_cut)
             buf_appendf(page, "<p class=\"quiet\">The grid has the last %d periods.</p>", GRID_PERIODS);
+        else if (recent == NULL && periods.count >= RECENT_PERIODS)
+            append_history_link(kind, job, page);
         append_open(&periods, page);
         append_transfers(console, &periods, kind, job, page);
         append_plots(&figures, page);

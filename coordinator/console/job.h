@@ -8,8 +8,9 @@
 /* Whether a job has this name, and no lease has. */
 bool job_has_name(struct console *console, const char *kind, const char *name);
 
-/* Appends to the reply's body, and sets its status. `before`: the table ends before that period; may be NULL. */
-void job_append_page(struct console *console, const char *kind, const char *job, const char *before,
+/* Appends to the reply's body, and sets its status. `before`: the table ends before that period. `recent`: the grid has
+ * so many periods besides the open ones. Both may be NULL. */
+void job_append_page(struct console *console, const char *kind, const char *job, const char *before, const char *recent,
                      struct http_reply *reply);
 
 #endif

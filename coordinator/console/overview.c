@@ -165,9 +165,16 @@ static void append_queues(const struct console *console, const struct answer *ki
     }
     struct buf titles = BUF_INIT, verdict = BUF_INIT, *page = &reply->body;
     bool has_problem = append_titles(&stuck->rows, PROBLEM_OF_QUEUES, &titles) > 0;
+    long long dead = sum_of(&kinds->rows, "needs_operator");
+    long long resting = sum_of(&kinds->rows, "resting");
     buf_appendf(&verdict, "%lld ready, %lld held, %lld dead", sum_of(&kinds->rows, "ready"),
-                sum_of(&kinds->rows, "held"), sum_of(&kinds->rows, "dead"));
-    begin_card("queues", "Queues", has_problem || !stuck->is_known ? "warn" : "good", buf_text(&verdict), page);
+                sum_of(&kinds->rows, "held"), dead);
+    bool needs_attention = has_problem || dead > 0 || !stuck->is_known;
+    begin_card("queues", "Queues", needs_attention ? "warn" : "good", buf_text(&verdict), page);
+    if (dead > 0 && !has_problem)
+        buf_append_text(page, "<p class=\"causes\"><a href=\"/stuck\">Transfers wait for an operator</a></p>");
+    if (resting > 0)
+        buf_appendf(page, "<p class=\"quiet\">Resting transfers, which go on by themselves: %lld</p>", resting);
     if (has_problem)
         buf_appendf(page, "<p class=\"causes\">%s</p>", buf_text(&titles));
     if (kinds->rows.count > 0)

@@ -277,7 +277,7 @@ static void append_sections(struct console *console, const struct page *here, st
     }
     if (here->is & PAGE_OF_JOB) {
         job_append_page(console, http_request_argument(reply->request, "kind"), name_in(here, reply->request),
-                        http_request_argument(reply->request, "before"), reply);
+                        http_request_argument(reply->request, "before"), http_request_argument(reply->request, "recent"), reply);
         return;
     }
     bool has_any = false;

@@ -85,7 +85,7 @@ static const struct metric_row rows[ROWS] = {
                            .help = "Those of the dead items that are transfers, by their problem: transfer_refused, transfer_returned, transfer_undecided or transfer_differs"},
     [BRAKED] = {.name = "lease_kind_braked", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "1 while only probes are granted"},
     [OVER_BUDGET] = {.name = "lease_kind_over_budget", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "1 while the budget has paused the kind"},
-    [LEASES] = {.name = "lease_leases", .type = METRIC_GAUGE, .labels = {"kind", "condition"}, .help = "Leases, by kind and condition"},
+    [LEASES] = {.name = "lease_leases", .type = METRIC_GAUGE, .labels = {"kind", "condition"}, .help = "Leases, by kind and condition; estimated above 100000. More than 1000 finished or cancelled ones may have been counted 15 minutes ago"},
     [HORIZON_AGE] = {.name = "lease_database_horizon_seconds", .type = METRIC_GAUGE, .per_unit = MS,
                      .help = "Seconds that the same transaction has been seen holding back vacuum; 0 if none"},
     [HORIZON] = {.name = "lease_database_horizon_transactions", .type = METRIC_GAUGE, .help = "Age of the vacuum horizon, in transactions"},

@@ -49,6 +49,7 @@ static const struct {
     [REPORT_TEXT] = {is_text, "text in UTF-8", NULL},
     [REPORT_MS] = {is_ms, "a number of milliseconds, ten years at most", NULL},
     [REPORT_NUMBER] = {is_number, "a journal number", NULL},
+    [REPORT_COUNT] = {is_number, "a number of rows", NULL},
     [REPORT_NUMBERS] = {is_list_of_numbers, "comma-separated journal numbers", NULL},
     [REPORT_MOMENT] = {is_moment, "an age such as 2h or a time such as 2026-10-01T08:00:00Z", NULL},
     [REPORT_KIND] = {is_text, "a kind of lease", NULL},

@@ -26,6 +26,7 @@ enum report_type {
     REPORT_STATE,
     REPORT_CONDITION,
     REPORT_LETTER_STATE,
+    REPORT_COUNT,
     REPORT_TYPES
 };
 /* "a number of milliseconds, …" */

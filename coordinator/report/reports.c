@@ -383,6 +383,8 @@ static const struct output_column kinds_columns[] = {
     {"cancelled", "CANCELLED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"paused", "PAUSED", OUTPUT_VALUE, OUTPUT_EVERYWHERE},
     {"estimated", "ESTIMATED", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"resting", "RESTING", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"needs_operator", "NEEDS OPERATOR", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
 };
 
 const struct report report_kinds = {
@@ -448,13 +450,14 @@ static const struct output_column periods_columns[] = {
     {"doubts", "DOUBTS", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
     {"doubts_dismissed_by", "DISMISSED BY", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
     {"accepted", "ACCEPTED", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
+    {"needs_operator", "NEEDS OPERATOR", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
 };
 
 const struct report report_periods = {
     .name = "periods",
     .summary = "the periods of a job, or the period that has a lease's name",
     COLUMNS(periods_columns),
-    .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "job"}, {.name = "lease"}, {.name = "before"}},
+    .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "job"}, {.name = "lease"}, {.name = "before"}, {.name = "recent", .type = REPORT_COUNT}},
     .is_tail = true,
 };
 

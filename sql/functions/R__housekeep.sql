@@ -14,6 +14,7 @@ LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 #variable_conflict use_column
 DECLARE
   purge_max constant int := 20000;   -- ended leases a call: some 200 ms
+  probe_max constant int := 200;   -- resources that a call looks at, unless it finds one to delete
   tombstones_max constant int := 5000;   -- about 50 ms under the journal's lock
   v_now constant timestamptz := clock_timestamp();   -- as a constant it can be looked for in an index
   st lease.setting; has_more boolean; v_number bigint; v_upto bigint; v_old text;
@@ -24,8 +25,16 @@ BEGIN
   END IF;
   SELECT * INTO STRICT st FROM lease.setting;
   INSERT INTO lease.fence_sample SELECT f, clock_timestamp() FROM lease.last_fence() f WHERE f > 0 ON CONFLICT DO NOTHING;
+  -- Transfers are counted before any is purged. That has a call of its own, because a decision on a release holds the
+  -- journal's lock while it waits for the release's row, and the parts below wait for that lock.
+  IF lease.count_arrivals(purge_max, v_now) THEN
+    RETURN true;
+  END IF;
   has_more := lease.purge_leases(purge_max, v_now);
-  has_more := lease.sweep_resources(purge_max) OR has_more;
+  IF lease.sweep_resources(probe_max) THEN
+    has_more := lease.sweep_resources(purge_max) OR has_more;
+  END IF;
+  PERFORM lease.refresh_totals(v_now);
   has_more := lease.forget_recovery(purge_max, v_now) OR has_more;
   PERFORM set_config('lock_timeout', '100ms', true);
 
@@ -41,6 +50,8 @@ BEGIN
   DELETE FROM lease.outage o WHERE o.until < v_now - interval '3 days';
   DELETE FROM lease.spending s USING lease.kind k
    WHERE s.kind = k.kind AND s.at < v_now - interval '1 minute' - CASE WHEN k.budget IS NULL THEN 0 ELSE k.budget_ms END * interval '1 ms';
+  DELETE FROM lease.recent_stop s WHERE s.ctid = ANY (ARRAY(
+    SELECT x.ctid FROM lease.recent_stop x WHERE x.at < v_now - lease.stop_notice() FOR UPDATE SKIP LOCKED));
   -- An act on a dead letter goes with the letter.
   DELETE FROM lease.letter_act a WHERE a.is_noted AND a.number < (SELECT min(p.from_number) FROM lease.journal_partition p);
   -- What is in other hands now is dealt with the next time.

@@ -3,16 +3,57 @@ SET LOCAL ROLE lease_owner;
 -- The parts of lease.housekeep that forget leases. Fences below the fence floor are stale for every resource, except the
 -- listed live ones. Whatever is stored only to refuse such fences can therefore go.
 
+-- A period stays if it was cancelled or closed, or if its job has a calendar: the job would otherwise settle it again after a
+-- restore. A transfer stays unless it has finished, because its payee may still be owed the money. So does one that a
+-- return, an operator or a redo has changed: after the restore of an old backup, nobody else would know of that.
+CREATE OR REPLACE FUNCTION lease.stays_for_good(l lease.lease, p_calendars text[]) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  IF (l.health).job IS NOT NULL THEN
+    RETURN l.state = 'cancelled' OR (l.health).job = ANY (p_calendars);
+  ELSIF NOT lease.is_transfer(l) THEN
+    RETURN false;
+  END IF;
+  RETURN l.state <> 'finished'
+      OR EXISTS (SELECT FROM lease.transfer_payment t
+                  WHERE t.lease = l.lease AND t.kind = l.kind AND (t.payment > 1 OR t.booked IS NOT NULL OR t.is_stopped OR t.is_paid_elsewhere))
+      OR (l.payload ->> 'seal' <> (SELECT s.seal FROM lease.seals_of_transfer(l.lease) s ORDER BY s.number LIMIT 1)) IS TRUE;
+END
+$$;
+
+-- Returns the time from which the purge of a kind must read, and moves it past the leases that stay for good.
+-- It starts over each day, and so also finds leases that were written by hand.
+CREATE OR REPLACE FUNCTION lease.advance_purge_start(k lease.kind, p_calendars text[], p_at timestamptz) RETURNS timestamptz
+LANGUAGE plpgsql SET enable_sort = off SET jit = off AS $$
+DECLARE
+  v_noted constant timestamptz := coalesce((SELECT s.at FROM lease.purge_start s
+                                             WHERE s.kind = k.kind AND s.calendars = p_calendars AND s.noted_on = p_at::date), '-infinity');
+  v_start timestamptz := v_noted;
+  l lease.lease;
+BEGIN
+  FOR l IN SELECT * FROM lease.lease x WHERE x.kind = k.kind AND x.ended_at >= v_noted AND x.ended_at < p_at - k.keep_final
+            ORDER BY x.ended_at LOOP
+    EXIT WHEN NOT lease.stays_for_good(l, p_calendars);
+    v_start := l.ended_at;
+  END LOOP;
+  IF v_start > v_noted THEN
+    INSERT INTO lease.purge_start VALUES (k.kind, v_start, p_calendars, p_at::date)
+    ON CONFLICT (kind) DO UPDATE SET at = EXCLUDED.at, calendars = EXCLUDED.calendars, noted_on = EXCLUDED.noted_on;
+  END IF;
+  RETURN v_start;
+END
+$$;
+
 -- Deletes leases that have been ended or free for keep_final, up to about p_limit items. True if more may be due.
 -- A run that is expected to succeed stays until it is retired, and one with unfinished work until it is dismissed.
--- So does a dead item, which may be the only record of its work. A period stays if it was cancelled or closed, or if its
--- job has a calendar: the job would otherwise settle it again after a restore.
+-- So does a dead item, which may be the only record of its work.
 CREATE OR REPLACE FUNCTION lease.purge_leases(p_limit int, p_at timestamptz) RETURNS boolean
 LANGUAGE plpgsql AS $$
 DECLARE
   k lease.kind;
   v_purged int;
   v_calendars text[];
+  v_start timestamptz;
 BEGIN
   FOR k IN SELECT * FROM lease.kind x
             WHERE (SELECT min(l.ended_at) FROM lease.lease l WHERE l.kind = x.kind AND l.ended_at IS NOT NULL) < p_at - x.keep_final
@@ -23,23 +64,24 @@ BEGIN
       CONTINUE WHEN (SELECT s.dedup_switched_at < p_at - s.dedup_window / 2 FROM lease.setting s);
       PERFORM lease.lock_bundles();
     END IF;
-    v_calendars := ARRAY(SELECT c.job FROM lease.calendar c WHERE c.kind = k.kind);
+    v_calendars := ARRAY(SELECT c.job FROM lease.calendar c WHERE c.kind = k.kind ORDER BY c.job);
+    v_start := lease.advance_purge_start(k, v_calendars, p_at);
     WITH due AS (
            SELECT q.lease, sum(coalesce(q.items, 1)) OVER (ROWS UNBOUNDED PRECEDING) - coalesce(q.items, 1) AS before
-             FROM (SELECT x.lease, x.items FROM lease.lease x WHERE x.kind = k.kind AND x.ended_at < p_at - k.keep_final
+             FROM (SELECT x.lease, x.items FROM lease.lease x WHERE x.kind = k.kind AND x.ended_at >= v_start AND x.ended_at < p_at - k.keep_final
                       AND (x.state <> 'dead' OR x.dismissed_at IS NOT NULL)
                       AND (x.health).expect_every_ms IS NULL AND (x.health).unfinished_since IS NULL
-                      AND ((x.health).job IS NULL OR x.state <> 'cancelled' AND (x.health).job <> ALL (v_calendars))
+                      AND NOT lease.stays_for_good(x, v_calendars)
                     ORDER BY x.ended_at LIMIT p_limit FOR UPDATE SKIP LOCKED) q
            UNION ALL
            SELECT q.lease, 0
              FROM (SELECT x.lease FROM lease.lease x WHERE x.kind = k.kind AND x.state = 'free' AND x.freed_at < p_at - k.keep_final
                       AND (x.health).expect_every_ms IS NULL AND (x.health).unfinished_since IS NULL
-                      AND ((x.health).job IS NULL OR x.state <> 'cancelled' AND (x.health).job <> ALL (v_calendars))
+                      AND NOT lease.stays_for_good(x, v_calendars)
                     ORDER BY x.freed_at LIMIT p_limit FOR UPDATE SKIP LOCKED) q),
          gone AS (
            DELETE FROM lease.lease l WHERE l.kind = k.kind AND l.lease = ANY (ARRAY(SELECT d.lease FROM due d WHERE d.before < p_limit))
-           RETURNING l.lease, l.state, l.fence, l.generation, l.items, CASE WHEN l.items IS NOT NULL THEN l.payload END AS payload),
+           RETURNING l.lease, l.state, l.fence, l.generation, l.ended_at, l.items, CASE WHEN l.items IS NOT NULL THEN l.payload END AS payload),
          members AS (
            DELETE FROM lease.bundled_item b
             USING (SELECT coalesce(i.name, g.lease) AS name, CASE WHEN g.items IS NOT NULL THEN g.lease END AS bundle
@@ -48,9 +90,8 @@ BEGIN
          serials AS (
            DELETE FROM lease.item_serial s
             USING (SELECT g.lease FROM gone g UNION ALL SELECT m.lease FROM members m) n WHERE s.lease = n.lease AND s.kind = k.kind),
-         transfers AS (   -- Returns and operators' decisions stay, because a redo can come at any time.
-           DELETE FROM lease.transfer_payment t USING gone g
-            WHERE t.lease = g.lease AND t.kind = k.kind AND t.payment = 1 AND t.booked IS NULL AND NOT (t.is_stopped OR t.is_paid_elsewhere)),
+         transfers AS (
+           DELETE FROM lease.transfer_payment t USING gone g WHERE t.lease = g.lease AND t.kind = k.kind),
          names AS (
            INSERT INTO lease.purged_name (kind, lease, fence, is_finished)
            SELECT k.kind, g.lease, coalesce(g.fence, lease.last_fence()), g.state = 'finished' AND g.fence IS NOT NULL FROM gone g
@@ -59,8 +100,9 @@ BEGIN
            DELETE FROM lease.recovered r USING gone g WHERE r.lease = g.lease AND r.kind = k.kind RETURNING r.open_generation),
          generations AS (
            INSERT INTO lease.purged_generation AS p
-           SELECT k.kind, greatest(max(g.generation), (SELECT max(r.open_generation) FROM recovered r), 1) FROM gone g HAVING count(*) > 0
-           ON CONFLICT (kind) DO UPDATE SET generation = EXCLUDED.generation WHERE p.generation < EXCLUDED.generation)
+           SELECT k.kind, greatest(max(g.generation), (SELECT max(r.open_generation) FROM recovered r), 1), max(g.ended_at)
+             FROM gone g HAVING count(*) > 0
+           ON CONFLICT (kind) DO UPDATE SET generation = greatest(p.generation, EXCLUDED.generation), ended_at = greatest(p.ended_at, EXCLUDED.ended_at))
     SELECT coalesce(sum(coalesce(g.items, 1)), 0)::int INTO v_purged FROM gone g;
     p_limit := p_limit - v_purged;
     EXIT WHEN p_limit <= 0;

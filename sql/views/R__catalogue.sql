@@ -166,6 +166,7 @@ CREATE OR REPLACE VIEW lease.finding_types (code, choices, forbids) AS VALUES
   ('copies_remain', NULL::text[], NULL::text[]),
   ('not_applied', NULL::text[], NULL::text[]),
   ('key_missing', NULL::text[], NULL::text[]),
+  ('index_missing', NULL::text[], NULL::text[]),
   ('worker_absent', NULL::text[], NULL::text[]),
   ('related_table_open', NULL::text[], NULL::text[]),
   ('tables_unseen', NULL::text[], NULL::text[]),

@@ -20,9 +20,9 @@ BEGIN
   END IF;
   RETURN QUERY
     WITH stored (name) AS (
-      SELECT j.lease   -- by name alone, because an index by kind would give every job's periods to each job
-        FROM (SELECT x.kind, x.lease, x.state, x.health FROM lease.lease x WHERE x.lease >= v_first AND x.lease < v_end OFFSET 0) j
-       WHERE j.kind = c.kind AND (j.health).job = c.job AND j.state <> 'finished'
+      SELECT j.lease   -- Without a condition on the name, only the index lease_job fits.
+        FROM (SELECT x.lease FROM lease.lease x WHERE (x.health).job = c.job AND x.state <> 'finished' AND x.kind = c.kind OFFSET 0) j
+       WHERE j.lease >= v_first AND j.lease < v_end
       UNION SELECT r.lease FROM lease.period_report r WHERE r.lease >= v_first AND r.lease < v_end AND r.kind = c.kind),
     due (name, at, is_stored) AS (
       SELECT (c.job || '/' || d.period) COLLATE "C", d.due_at, false FROM lease.due_periods(c, v_until) d

@@ -12,19 +12,13 @@ DECLARE
   months_max constant int := 3;                      -- A job that catches up on this many months has kept its payees waiting already.
 BEGIN
   RETURN QUERY
-    WITH RECURSIVE known AS (
-      (SELECT h.job, h.kind FROM lease.period_history h ORDER BY h.job, h.kind LIMIT 1)
-      UNION ALL
-      SELECT n.job, n.kind
-        FROM known k, LATERAL (SELECT h.job, h.kind FROM lease.period_history h WHERE (h.job, h.kind) > (k.job, k.kind)
-                                ORDER BY h.job, h.kind LIMIT 1) n),
-    payer AS (
+    WITH payer AS (
       SELECT s.database, min(s.application) AS application, count(*) AS sections, max(k.added_at) AS added_at
         FROM lease.setup s JOIN lease.kind_setup k ON k.application = s.application AND k.database = s.database
        WHERE s.entries ? ('transfers application ' || k.kind) GROUP BY s.database),
     own AS (
       SELECT p.*, k.kind, k.job, latest.result, (SELECT count(*) FROM lease.follower f WHERE f.after = k.job AND f.kind = k.kind) AS releases
-        FROM payer p, known k,
+        FROM payer p, lease.known_jobs k,
              LATERAL (SELECT h.place, h.is_retired, h.result FROM lease.period_history h
                        WHERE h.job = k.job AND h.kind = k.kind AND h.attempts > 0 ORDER BY h.changed_at DESC LIMIT 1) latest
        WHERE NOT latest.is_retired

@@ -5,13 +5,18 @@ CREATE OR REPLACE VIEW lease.periods AS
   WITH problem (by_lease) AS MATERIALIZED (
     SELECT jsonb_object_agg(q.kind || '/' || q.lease, q)
       FROM (SELECT DISTINCT ON (kind, lease) kind, lease, problem, cause, command, remedy, waits_for, code
-              FROM lease.run_problems WHERE problem <> 'overdue' ORDER BY kind, lease, since DESC, code) q)
+              FROM lease.run_problems WHERE problem <> 'overdue' ORDER BY kind, lease, since DESC, code) q),
+  sending (needs_operator) AS MATERIALIZED (
+    SELECT jsonb_object_agg(r.kind || '/' || r.lease, (
+             SELECT count(*) FROM lease.lease l
+              WHERE l.state = 'dead' AND l.dismissed_at IS NULL AND l.kind = r.sends AND l.lease >= r.prefix AND l.lease < r.prefix_end))
+      FROM lease.open_releases r)
   SELECT k.kind, k.lease, k.job, CASE WHEN starts_with(k.lease, k.job || '/') THEN substr(k.lease, length(k.job) + 2) ELSE k.lease END AS period,
          CASE WHEN h.state = 'held' THEN 'running'
               WHEN p.problem IN ('blocked', 'late_change', 'doubted', 'refused')   -- unless it is a copy that is blocked
                AND (h.state = 'finished' AND (p.code = 'finished_in_copy'   -- clients of 0.6.0 send no code
                     OR starts_with(r.cause, 'it has finished in the database '))) IS NOT TRUE THEN p.problem
-              WHEN (h.result ? 'transfers') IS TRUE AND lease.transfers_left(h.kind, h.lease) IS NOT NULL THEN 'sending'
+              WHEN (h.result ? 'transfers') IS TRUE AND s.needs_operator IS NOT NULL THEN 'sending'
               WHEN h.state = 'cancelled' AND h.code IN ('paid_elsewhere', 'abandoned') THEN 'closed'
               WHEN h.state = 'cancelled' AND h.code = 'starting_over' THEN 'unfinished'
               WHEN h.state IN ('finished', 'cancelled') THEN h.state
@@ -29,7 +34,8 @@ CREATE OR REPLACE VIEW lease.periods AS
          coalesce(lease.advice_text(p.cause, p.command, a.choices), a.cause) COLLATE "default" AS advice,
          coalesce(p.command, CASE WHEN k.is_late THEN 'leasectl jobs --kind ' || k.kind END) AS command, a.cause COLLATE "default",
          CASE WHEN p.problem <> 'owed' OR p.waits_for IS NULL THEN a.choices END AS choices,
-         h.result ->> 'seal' AS seal, h.result -> 'doubts' AS doubts, h.doubts_dismissed_by, h.result -> 'accepted' AS accepted
+         h.result ->> 'seal' AS seal, h.result -> 'doubts' AS doubts, h.doubts_dismissed_by, h.result -> 'accepted' AS accepted,
+         nullif(s.needs_operator, 0) AS needs_operator
     FROM (SELECT kind, lease, job, min(due_at) AS due_at, bool_or(is_late) AS is_late, min(waits_for) AS waits_for
             FROM (SELECT kind, lease, job, due_at, is_late AND NOT EXISTS (   -- unless an approval is awaited in time
                            SELECT FROM lease.period_report r WHERE r.lease = coalesce(o.waits_for, o.lease) AND r.kind = o.kind
@@ -41,6 +47,7 @@ CREATE OR REPLACE VIEW lease.periods AS
            GROUP BY kind, lease, job) k
     LEFT JOIN LATERAL (SELECT * FROM lease.period_history x WHERE x.lease = k.lease AND x.kind = k.kind LIMIT 1) h ON true
     LEFT JOIN lease.period_report r ON r.lease = k.lease AND r.kind = k.kind
+   CROSS JOIN LATERAL (SELECT ((SELECT needs_operator FROM sending) -> (k.kind || '/' || k.lease))::bigint) s (needs_operator)
    CROSS JOIN LATERAL jsonb_to_record((SELECT by_lease FROM problem) -> (k.kind || '/' || k.lease))
               AS p (problem text, cause text, command text COLLATE "C", remedy text[], waits_for text, code text)
    CROSS JOIN LATERAL (SELECT coalesce(p.cause, lease.without_finding(r.cause), CASE WHEN k.is_late THEN 'it waits for ' || k.waits_for END),
@@ -48,6 +55,25 @@ CREATE OR REPLACE VIEW lease.periods AS
     LEFT JOIN LATERAL (SELECT x.holder, x.since, (x.health).progress FROM lease.lease x
                         WHERE h.state <> 'finished' AND x.lease = k.lease AND x.kind = k.kind LIMIT 1) l ON true;
 COMMENT ON VIEW lease.periods IS 'The periods of jobs that have begun or are due, also after their leases were purged.';
+
+-- The names to ask lease.periods for, so that it does not read a job's whole history: the last p_limit before the period
+-- p_before, and those that may be open. Kind and period may be NULL.
+CREATE OR REPLACE FUNCTION lease.latest_periods(p_kind text, p_job text, p_before text, p_limit bigint) RETURNS text[]
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET jit = off AS $$
+BEGIN
+  RETURN ARRAY(
+    (SELECT h.lease FROM lease.period_history h
+      WHERE h.job = p_job AND h.kind = coalesce(p_kind, h.kind) AND h.lease < coalesce(p_job || '/' || p_before, chr(1114111))
+      ORDER BY h.lease DESC LIMIT p_limit)
+    UNION SELECT o.lease FROM lease.owed_periods o WHERE o.job = p_job
+    UNION SELECT j.lease FROM lease.jobs j WHERE j.job = p_job
+    UNION SELECT r.lease FROM lease.period_report r WHERE r.job = p_job
+    UNION SELECT r.lease FROM lease.refused_start r WHERE r.job = p_job
+    UNION SELECT h.lease FROM lease.period_history h WHERE h.result ?& '{seal,doubts}' AND h.doubts_dismissed_by IS NULL
+    UNION SELECT r.lease FROM lease.find_open_releases() r);
+END
+$$;
 
 CREATE OR REPLACE VIEW lease.period_attempts AS
   SELECT a.kind, a.lease, a.number, a.attempt, a.holder, a.fence, a.began_at, a.ended_at, coalesce(a.outcome, 'running') AS outcome,
@@ -58,9 +84,20 @@ CREATE OR REPLACE VIEW lease.period_attempts AS
     FROM lease.period_attempt a;
 COMMENT ON VIEW lease.period_attempts IS 'The latest attempts at each period, and what operators did between them.';
 
+-- It reads a few index entries for each job.
 CREATE OR REPLACE VIEW lease.known_jobs AS
-  SELECT h.kind, h.job, max(h.changed_at) FILTER (WHERE h.state = 'finished') AS succeeded_at, bool_and(h.is_retired) AS is_retired
-    FROM lease.period_history h GROUP BY h.kind, h.job;
+  WITH RECURSIVE known AS (
+    (SELECT h.job, h.kind FROM lease.period_history h ORDER BY h.job, h.kind LIMIT 1)
+    UNION ALL
+    SELECT n.job, n.kind
+      FROM known k, LATERAL (SELECT h.job, h.kind FROM lease.period_history h WHERE (h.job, h.kind) > (k.job, k.kind)
+                              ORDER BY h.job, h.kind LIMIT 1) n)
+  SELECT k.kind, k.job,
+         (SELECT h.changed_at FROM lease.period_history h WHERE h.job = k.job AND h.kind = k.kind AND h.state = 'finished'
+           ORDER BY h.changed_at DESC LIMIT 1) AS succeeded_at,
+         (SELECT (h.job, h.kind) = (k.job, k.kind) FROM lease.period_history h WHERE (h.job, h.kind) >= (k.job, k.kind) AND NOT h.is_retired
+           ORDER BY h.job, h.kind LIMIT 1) IS NOT TRUE AS is_retired
+    FROM known k;
 COMMENT ON VIEW lease.known_jobs IS 'The jobs that have a history.';
 
 -- {"a": 1, "b": "2.50"} as "a 1, b 2.50".
@@ -69,7 +106,7 @@ LANGUAGE sql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$
   SELECT string_agg(f.key || ' ' || f.value, ', ' ORDER BY f.key) FROM jsonb_each_text(p_figures) f
 $$;
 
-GRANT EXECUTE ON FUNCTION lease.figures_text TO lease_coordinator, lease_reader;
+GRANT EXECUTE ON FUNCTION lease.figures_text, lease.latest_periods TO lease_coordinator, lease_reader;
 GRANT SELECT ON lease.periods, lease.period_attempts, lease.known_jobs TO lease_coordinator, lease_reader;
 CREATE OR REPLACE VIEW lease.awaited_approvals AS
   SELECT r.kind, r.lease, r.late_at FROM lease.period_report r WHERE r.code = 'waiting' AND r.late_at > statement_timestamp();

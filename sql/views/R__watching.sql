@@ -70,15 +70,17 @@ CREATE OR REPLACE VIEW lease.watched_state AS
                          ('lease_kind_over_budget', b.is_over_budget::int)) m (metric, value);
 COMMENT ON VIEW lease.watched_state IS 'Queue and case figures for /metrics, polled every few seconds.';
 
--- Looks at every lease: asked so rarely that it takes a hundredth of one connection's time.
+-- Looks at the leases that have not finished: asked so rarely that it takes a hundredth of one connection's time.
 CREATE OR REPLACE VIEW lease.watched_leases AS
   WITH counted AS MATERIALIZED (
-    SELECT kind, condition, count(*) AS value FROM lease.leases GROUP BY kind, condition
+    SELECT kind, condition, count AS value FROM lease.count_leases(true)
   )
   SELECT 'lease_leases' AS metric, k.kind AS first_label, c.condition AS second_label, coalesce(n.value, 0) AS value
     FROM lease.kind k
-    JOIN (SELECT DISTINCT mode, condition FROM lease.transition WHERE condition <> 'absent' UNION SELECT mode, 'lapsed' FROM lease.kind WHERE mode <> 'edit') c USING (mode)
-    LEFT JOIN counted n ON n.kind = k.kind AND n.condition = c.condition;
+    JOIN (SELECT DISTINCT mode, condition FROM lease.transition WHERE condition <> 'absent' UNION SELECT mode, 'lapsed' FROM lease.kind WHERE mode <> 'edit'
+          UNION SELECT 'pool', 'resting') c USING (mode)
+    LEFT JOIN counted n ON n.kind = k.kind AND n.condition = c.condition
+   WHERE c.condition <> 'resting' OR n.value > 0;
 COMMENT ON VIEW lease.watched_leases IS 'Lease counts by condition, for /metrics.';
 
 -- The oldest transaction id that somebody may still want to see the past of: vacuum removes nothing that was deleted since. Whose it is and since when, only the

@@ -15,6 +15,7 @@ import sys
 import tempfile
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../clients/support"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../clients/money"))
 
 import bulk_costs
 import example_costs
@@ -32,6 +33,7 @@ from line import line
 from mysql_costs import mysql_costs
 from file_costs import files, files_against_the_last, outage
 from outbox_costs import outbox, outbox_against_the_last
+from aged_costs import aged
 from ctl import ctl
 from rebuild_costs import rebuild
 from rounds import cpu_s, in_turn, postmaster_of, ratio_of
@@ -236,8 +238,8 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "bulk": bulk_costs.bulk, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "items": items_against_release, "ctl": ctl, "runs": runs, "outbox": outbox, "files": files, "outage": outage, "files-against": files_against_the_last, "outbox-against": outbox_against_the_last} | job_costs.PARTS | transfer_costs.PARTS | example_costs.PARTS
-BY_NAME = ("guard", "bulk", "mysql", "fence", "workers", "items", "ctl", "runs", "outbox", "files", "outage", "files-against", "outbox-against", *job_costs.PARTS, *transfer_costs.PARTS, *example_costs.PARTS)      # run only when asked for
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "bulk": bulk_costs.bulk, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "items": items_against_release, "ctl": ctl, "aged": aged, "runs": runs, "outbox": outbox, "files": files, "outage": outage, "files-against": files_against_the_last, "outbox-against": outbox_against_the_last} | job_costs.PARTS | transfer_costs.PARTS | example_costs.PARTS
+BY_NAME = ("guard", "bulk", "mysql", "fence", "workers", "items", "ctl", "aged", "runs", "outbox", "files", "outage", "files-against", "outbox-against", *job_costs.PARTS, *transfer_costs.PARTS, *example_costs.PARTS)      # run only when asked for
 
 
 def show(found):

@@ -14,7 +14,8 @@ VIEWS = ("SELECT c.oid::regclass::text FROM pg_class c WHERE c.relnamespace = 'l
 ROLES = ("lease_coordinator", "lease_reader")
 LOOKS = {"shell_word", "who", "number_at", "stopping_findings", "side_damage", "open_results", "settable_columns", "figures_text",
          "choice", "run_choices", "unsettled_periods", "is_zone", "lacking_zone_text", "advice_text", "transfers_left", "jobs_without_release",
-         "finding_in", "without_finding", "remedy_of", "seen_token", "is_corrected"}
+         "finding_in", "without_finding", "remedy_of", "seen_token", "is_corrected",
+         "count_leases", "transfers_in", "awaits_last_transfer", "find_open_releases", "latest_periods", "latest_releases"}
 CALLABLE = LOOKS | {"apply", "reap", "housekeep", "check_server", "jump", "take_partition", "claim_offsets", "attempt_begin", "attempt_over", "take_back", "accept_topic", "relay_take",
             "report_leaderless", "note_fault", "relay_read", "relay_barrier", "relay_advance", "restate", "serve_line", "serve_edits", "serve_enqueued", "read_payload",
             "begin_recovery", "add_lost_records", "recovery_plan", "begin_rebuild", "anchor_rebuild", "continue_rebuild", "complete_rebuild",

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from rules import claim, command, moment
+from rules import claim, command, moment, start
 
 KIND, NAME = "delivery", "settlement/pay/2026-06/17"
 PAYLOAD = {"amount": "70", "seal": "a" * 64}
@@ -100,5 +100,44 @@ def test_purge__forgets_a_transfer_unless_an_operator_has_decided_about_it(lane,
     else:
         attempt(lane, "finish")
     lane.query("SELECT lease.purge_leases(1000, %s)", [moment(1000 * 86400)])
-    assert lane.query("SELECT 1 FROM lease.lease") == []
+    assert lane.query("SELECT state FROM lease.transfers") == [("dropped",)] * is_stopped
     assert lane.value("SELECT count(*) FROM lease.transfer_payment") == is_stopped
+
+
+def test_hold__counts_as_resting_and_workers_are_told_of_its_stop(lane):
+    def stopped(at):
+        lane.decide(command(KIND, "report", "holds", holder="w", code="holds"), at=at)
+        return lane.value("SELECT basis -> 'stopped' FROM lease.journal ORDER BY number DESC LIMIT 1")
+
+    forward(lane)
+    attempt(lane, "fail", code="held")
+    assert (lane.query("SELECT condition, count FROM lease.lease_counts"), stopped(0)) == ([("resting", 1)], [])
+    operate(lane, "cancel")
+    assert (stopped(1200), stopped(3600)) == ([NAME], [])
+    lane.query("UPDATE lease.identity SET jumped_at = %s", [moment(3600)])
+    assert stopped(3600) is None
+
+
+@pytest.mark.parametrize(("released", "after_purge"), [(1, (1, 0, 0)), (2, (0, 0, 2))])
+def test_purged_transfer__counts_as_sent_only_if_all_had_arrived(lane, released, after_purge):
+    counts = "SELECT sent, waiting, purged FROM lease.transfer_counts"
+    result = {"transfers": {"kind": KIND, "prefix": NAME.removesuffix("17"), "count": released, "last": "17"}}
+    grant = lane.grant_of(start("send/2026-06", job="send"), at=-1)
+    lane.decide(grant.says("finish", payload=json.dumps(result)), at=-1)
+    lane.query("SELECT lease.count_arrivals(1000, %s)", [moment(0)])
+    assert lane.query("SELECT what FROM lease.open_releases") == [("waiting",)]
+    assert lane.query(counts) == [(0, released, 0)]
+    forward(lane)
+    attempt(lane, "finish")
+    lane.query("SELECT lease.count_arrivals(1000, %s), lease.purge_leases(1000, %s)", [moment(1000 * 86400)] * 2)
+    assert (lane.query(counts), lane.query("TABLE lease.open_releases")) == ([after_purge], [])
+
+
+def test_transfer_that_comes_back_after_its_purge__may_be_at_the_bank_since_its_seal(lane):
+    grant = lane.grant_of(start("pay/2026-06", job="pay"), at=-100)
+    lane.decide(grant.says("finish", payload=json.dumps({"seal": PAYLOAD["seal"]})), at=-100)
+    forward(lane)
+    attempt(lane, "finish")
+    lane.query("SELECT lease.purge_leases(1000, %s)", [moment(1000 * 86400)])
+    forward(lane)
+    assert attempt(lane, "release")["transfer"]["sendable_since"] == int(moment(-100).timestamp())

@@ -86,17 +86,30 @@ void app_job_release(struct app_job *job) {
     buf_release(&job->json);
 }
 
+/* The job may have noted that all of its periods are settled. */
+static bool unsettle_job_of(struct app_db *db, const char *run, struct error *error) {
+    const char *period = strrchr(run, '/');
+    struct buf job = BUF_INIT;
+    buf_append(&job, run, period != NULL ? (size_t)(period - run) : 0);
+    bool is_ok =
+        app_job_query(db, cli_query("appdb/job_unsettle"), (const char *const[]){buf_text(&job)}, 1, NULL, error);
+    buf_release(&job);
+    return is_ok;
+}
+
 bool app_job_delete(struct app_db *db, const char *run, int64_t fence, struct error *error) {
     char number[24];
     snprintf(number, sizeof number, "%" PRId64, fence);
-    return app_job_query(db, cli_query("appdb/job_delete"), (const char *const[]){run, number}, 2, NULL, error);
+    return app_job_query(db, cli_query("appdb/job_delete"), (const char *const[]){run, number}, 2, NULL, error) &&
+           unsettle_job_of(db, run, error);
 }
 
 bool app_job_mark_mixed(struct app_db *db, const char *run, bool has_record, int64_t fence, struct error *error) {
     const char *sql = cli_query(has_record ? "appdb/job_mark" : "appdb/job_insert_mark");
     char number[24];
     snprintf(number, sizeof number, "%" PRId64, fence);
-    return app_job_query(db, sql, (const char *const[]){run, number}, 2, NULL, error);
+    return app_job_query(db, sql, (const char *const[]){run, number}, 2, NULL, error) &&
+           unsettle_job_of(db, run, error);
 }
 
 /* ---- the jobs that come after one ---- */

@@ -24,12 +24,51 @@ static void keep_if_first(void *context, const struct app_row *row) {
         (struct app_plan){memory_copy_bytes(run, size), memory_copy_text(period + 1), declared};
 }
 
+#define PLANS                                                                                                          \
+    "SELECT run, last_position FROM leasehold_job WHERE part = '' AND state <> 'calendar' AND last_position LIKE "     \
+    "'%\"steps\"%' "
+
+/* Keeps KIND/JOB/ of a period's run, and any other run as it is. */
+static void keep_prefix(void *prefix, const struct app_row *row) {
+    const char *run = row->values[0], *job = strchr(run, '/'), *period = job != NULL ? strchr(job + 1, '/') : NULL;
+    buf_append(prefix, run, period != NULL ? (size_t)(period + 1 - run) : strlen(run));
+}
+
+/* Goes through the jobs from the last name to the first, and reads the last periods of each. */
+static bool read_last_of_each(struct app_db *db, struct app_plans *plans, struct error *error) {
+    const char *run = app_db_dialect(db) == APP_MYSQL ? "run" : "run COLLATE \"C\"";
+    struct buf next = BUF_INIT, last = BUF_INIT, end = BUF_INIT, prefix = BUF_INIT;
+    buf_appendf(&next, "SELECT run FROM leasehold_job WHERE %s < $1 ORDER BY %s DESC LIMIT 1", run, run);
+    buf_appendf(&last, "%s AND %s < $1 AND %s >= $2 ORDER BY %s DESC LIMIT 1", PLANS, run, run, run);
+    buf_append_text(&prefix, "~"); /* A kind begins with a letter. */
+    bool is_ok = true;
+    while (is_ok && prefix.size > 0 && strcmp(buf_text(&prefix), buf_text(&end)) != 0) {
+        buf_reset(&end);
+        buf_append_text(&end, buf_text(&prefix));
+        buf_reset(&prefix);
+        is_ok = app_job_query(db, buf_text(&next), (const char *const[]){buf_text(&end)}, 1,
+                              &(struct app_reader){keep_prefix, &prefix}, error);
+        bool has_periods = prefix.size > 0 && prefix.data[prefix.size - 1] == '/';
+        bool has_notes =
+            strstr(buf_text(&prefix), "/~released/") != NULL || strstr(buf_text(&prefix), "/~corrected/") != NULL;
+        if (is_ok && has_periods && !has_notes)
+            is_ok = app_job_query(db, buf_text(&last), (const char *const[]){buf_text(&end), buf_text(&prefix)}, 2,
+                                  &(struct app_reader){keep_if_first, plans}, error);
+    }
+    buf_release(&next);
+    buf_release(&last);
+    buf_release(&end);
+    buf_release(&prefix);
+    return is_ok;
+}
+
+/* The latest attempts come first, because one of them may have redone an earlier period with newer code. */
 bool app_plans_read(struct app_db *db, struct app_plans *ret_plans, struct error *error) {
-    static const char sql[] = "SELECT run, last_position FROM leasehold_job WHERE part = '' AND state <> 'calendar' "
-                              "AND last_position LIKE '%\"steps\"%' ORDER BY fence DESC";
     *ret_plans = (struct app_plans){0};
-    return app_job_query(db, sql, NULL, 0, &(struct app_reader){keep_if_first, ret_plans}, error) ||
-           strcmp(error->code, "42P01") == 0;
+    if (!app_job_query(db, PLANS "ORDER BY fence DESC LIMIT 30", NULL, 0,
+                       &(struct app_reader){keep_if_first, ret_plans}, error))
+        return strcmp(error->code, "42P01") == 0;
+    return read_last_of_each(db, ret_plans, error);
 }
 
 void app_plans_release(struct app_plans *plans) {

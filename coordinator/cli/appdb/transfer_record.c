@@ -280,6 +280,57 @@ bool transfer_record_require_tables(struct app_db *db, struct error *error) {
            require_table(db, "leasehold_due", "appdb/due_table", error);
 }
 
+static void keep_numbered_row(void *context, const struct app_row *row) {
+    struct transfer_record *records = context;
+    const struct app_row rest = {row->count - 1, row->values + 1, row->sizes + 1};
+    keep_row(&records[strtol(row->values[0], NULL, 10) - 1], &rest);
+}
+
+bool transfer_record_read_many(struct app_db *db, const char *const *references, size_t count,
+                               struct transfer_record *records, struct error *error) {
+    const char *query = app_db_dialect(db) == APP_MYSQL ? "appdb/transfer_read_many_mysql" : "appdb/transfer_read_many";
+    bool is_ok = true;
+    for (size_t first = 0, end = 0; is_ok && first < count; first = end) {
+        struct buf run = BUF_INIT, payees = BUF_INIT;
+        const char *payee = NULL;
+        if (!split(references[first], &run, &payee, error))
+            return false;
+        for (; end < count && strncmp(references[end], references[first], run.size + 1) == 0; end++) {
+            payee = references[end] + run.size + 1;
+            buf_append_byte(&payees, end == first ? '[' : ',');
+            buf_json_string(&payees, payee, strlen(payee));
+        }
+        buf_append_byte(&payees, ']');
+        is_ok = query_any_age(db, query, (const char *const[]){buf_text(&run), buf_text(&payees)}, 2, 2,
+                              &(struct app_reader){keep_numbered_row, records + first}, error);
+        buf_release(&run);
+        buf_release(&payees);
+    }
+    return is_ok;
+}
+
+bool transfer_record_append_request(struct app_db *db, const char *reference, const struct transfer_record *record,
+                                    struct buf *requests, struct error *error) {
+    struct buf payload = BUF_INIT;
+    append_payload(record, &payload);
+    buf_append_text(requests, requests->size == 0 ? "[[" : ",[");
+    buf_json_string(requests, reference, strlen(reference));
+    buf_append_byte(requests, ',');
+    buf_json_string(requests, payload.data, payload.size);
+    buf_append_byte(requests, ']');
+    buf_release(&payload);
+    return require_due(db, reference, record, error);
+}
+
+bool transfer_record_write_requests(struct app_db *db, const char *kind, struct buf *requests, struct error *error) {
+    const char *name =
+        app_db_dialect(db) == APP_MYSQL ? "appdb/transfer_enqueue_many_mysql" : "appdb/transfer_enqueue_many";
+    if (requests->size == 0)
+        return true;
+    buf_append_byte(requests, ']');
+    return app_db_query(db, cli_query(name), (const char *const[]){kind, buf_text(requests)}, 2, NULL, error);
+}
+
 bool transfer_record_append_row(const char *reference, const struct transfer_record *record, const char *sends,
                                 struct buf *rows, struct error *error) {
     struct buf run = BUF_INIT;
@@ -313,9 +364,10 @@ bool transfer_record_write_rows(struct app_db *db, struct buf *rows, struct erro
 }
 
 bool transfer_record_doubt_all(struct app_db *db, int64_t since_us, struct error *error) {
-    const char *const values[] = {
-        TRANSFER_SENDS_MAX, "a restore has lost its record, and an earlier installation may have sent or stopped it",
-        LOG_N(since_us / 1000000)};
+    const char *const values[] = {TRANSFER_SENDS_MAX,
+                                  "a restore has lost its record, and it may have been sent or stopped longer ago than "
+                                  "this installation remembers",
+                                  LOG_N(since_us / 1000000)};
     return app_job_query(db, cli_query("appdb/transfer_add_records"), NULL, 0, NULL, error) &&
            query_any_age(db, "appdb/transfer_doubt_recorded", values, 3, 2, NULL, error);
 }

@@ -25,7 +25,7 @@ long transfer_record_get_payment(const struct transfer_record *record);
 void transfer_record_append_report(const struct transfer_record *record, struct buf *json);
 
 /* Gives the rows of transfer_list.sql for one transfer, or for a release's period, whose `kind` may be empty. Before
- * the first, `ret_prefix` gets what precedes the payee in a transfer's id. It stays empty if the database knows
+ * the first, `ret_prefix` gets what precedes the payee in a transfer's id. It stays as it is if the database knows
  * neither. */
 bool transfer_record_list(struct app_db *db, const char *kind, const char *lease, const char *state,
                           struct buf *ret_prefix, const struct app_reader *reader, struct error *error) MUST_USE;
@@ -65,6 +65,15 @@ bool transfer_record_enqueue(struct app_db *db, const char *kind, const char *re
 
 /* Creates the tables if a dump is older than they are. */
 bool transfer_record_require_tables(struct app_db *db, struct error *error) MUST_USE;
+/* Reads into records that are empty. Neighbors of the same period share a statement. */
+bool transfer_record_read_many(struct app_db *db, const char *const *references, size_t count,
+                               struct transfer_record *records, struct error *error) MUST_USE;
+/* As transfer_record_enqueue: the first adds a transfer to a list that starts empty, and the second enqueues the list.
+ */
+bool transfer_record_append_request(struct app_db *db, const char *reference, const struct transfer_record *record,
+                                    struct buf *requests, struct error *error) MUST_USE;
+bool transfer_record_write_requests(struct app_db *db, const char *kind, struct buf *requests, struct error *error)
+    MUST_USE;
 /* Adds the record to a list that starts empty, and writes the list. */
 bool transfer_record_append_row(const char *reference, const struct transfer_record *record, const char *sends,
                                 struct buf *rows, struct error *error) MUST_USE;

@@ -1,5 +1,6 @@
 /* leasectl apply: looks at every step of a set-up file, makes what its logins may, and writes scripts for the rest. */
 #include "coordinator/cli/apply/history.h"
+#include "coordinator/cli/apply/indexes.h"
 #include "coordinator/cli/apply/outcome.h"
 #include "coordinator/cli/apply/scripts.h"
 #include "coordinator/cli/commands.h"
@@ -137,6 +138,15 @@ static enum cli_exit make_alone(struct plan *plan) {
         make(plan);
     app_db_free(lock);
     return is_ok ? CLI_YES : app_db_fail(plan->cli, &error);
+}
+
+/* This follows make_alone, because PostgreSQL's build can wait for the transaction that has the lock. */
+static void add_indexes(struct plan *plan) {
+    for (struct step *step = plan->steps; step < plan->steps + plan->count; step++) {
+        bool has_tables = step->type == &step_tables && (step->state == STEP_IN_PLACE || step->state == STEP_DONE);
+        if (has_tables && indexes_build_missing(plan) && step->state == STEP_IN_PLACE)
+            step_set(step, STEP_DONE, "their indexes");
+    }
 }
 
 static bool is_declared(const struct plan *plan, const char *header) {
@@ -297,8 +307,10 @@ static enum cli_exit apply(struct plan *plan) {
     enum cli_exit code = changes && has_work(plan) ? make_alone(plan) : CLI_YES;
     if (code != CLI_YES)
         return code;
-    if (changes)
+    if (changes) {
+        add_indexes(plan);
         outcome_record(plan);
+    }
     if (!installed_list(plan, setup_file_get(&plan->file, "name"), note_installed, plan, &error))
         cli_note(plan->cli, "cannot list what else is installed: %s", error.message);
     show(plan);

@@ -1,4 +1,5 @@
 /* The steps of `leasectl apply` for the outbox, and for the tables of jobs and transfers. */
+#include "coordinator/cli/apply/indexes.h"
 #include "coordinator/cli/apply/plan.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/guard/guard_sql.h"
@@ -138,6 +139,9 @@ static void write_tables(const struct plan *plan, struct buf *script) {
 static bool make_tables(struct plan *plan, struct step *step) {
     struct buf script = BUF_INIT;
     write_tables(plan, &script);
+    if (plan->dialect ==
+        APP_POSTGRESQL) /* On MySQL, a login that creates tables may lack the privilege to alter them. */
+        indexes_write(plan, &script);
     bool is_ok = step_run_script(plan, step, &script);
     buf_release(&script);
     return is_ok;
@@ -147,6 +151,7 @@ static bool print_tables(struct plan *plan, struct step *step, struct buf *sql) 
     struct buf script = BUF_INIT;
     (void)step;
     write_tables(plan, &script);
+    indexes_write(plan, &script);
     step_print_script(plan, &script, sql);
     buf_release(&script);
     return true;

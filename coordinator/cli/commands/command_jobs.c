@@ -27,7 +27,7 @@ static enum cli_exit list_history(struct cli *cli) {
         &report_periods, "no period of such a job has begun or is due; 'leasectl jobs' lists the jobs", NULL};
     const struct listing attempts = {&report_attempts, "no attempt at such a period is recorded", NULL};
     enum cli_exit code = listing_run(cli, strchr(buf_text(&lease), '/') != NULL ? &attempts : &periods,
-                                     (const char *const[]){kind, buf_text(&lease), NULL, NULL});
+                                     (const char *const[]){kind, buf_text(&lease), NULL, NULL, NULL});
     buf_release(&lease);
     return code;
 }

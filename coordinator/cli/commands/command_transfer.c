@@ -1,8 +1,10 @@
 /* leasectl transfer count and ls: how a release's transfers stand. */
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/cli_query.h"
 #include "coordinator/cli/listing.h"
 #include "coordinator/cli/appdb/transfer_record.h"
 
+#include <jansson.h>
 #include <string.h>
 
 static enum cli_exit run_count(struct cli *cli) {
@@ -20,10 +22,13 @@ static enum cli_exit run_count(struct cli *cli) {
 
 /* ---- ls ---- */
 
-#define NOTHING "no such transfer has reached the coordinator; see 'leasectl transfer count'"
+#define NOTHING                                                                                                        \
+    "the coordinator has no such transfer; see 'leasectl transfer count'. One that was sent long ago is only in the "  \
+    "application's record, which --app-database reads"
 
 struct details {
     struct app_db *db;
+    struct buf prefix; /* The application's record lacks this while the period is released again. */
     struct transfer_record record;
     struct error error;
     bool has_failed;
@@ -50,6 +55,7 @@ struct recorded {
     struct output output;
     struct buf prefix;
     int64_t left;
+    json_t *unsent; /* Its keys are the payees for whom the coordinator's state counts. */
 };
 
 static void print_recorded(void *context, const struct app_row *row) {
@@ -57,52 +63,96 @@ static void print_recorded(void *context, const struct app_row *row) {
     struct recorded *list = context;
     struct buf id = BUF_INIT;
     buf_appendf(&id, "%s%s", buf_text(&list->prefix), row->values[PAYEE]);
-    if (list->left-- > 0)
+    if (json_object_get(list->unsent, row->values[PAYEE]) == NULL && list->left-- > 0)
         output_row(&list->output,
                    (const char *const[]){buf_text(&id), row->values[PAYEE], row->values[STATE], NULL,
                                          row->values[AMOUNT], row->values[RECEIPT], row->values[DETAIL]});
     buf_release(&id);
 }
 
-/* A new installation does not know the periods that an earlier one has released. */
-static enum cli_exit list_recorded(struct cli *cli, struct app_db *db, const char *const *parameters) {
+/* The record does not say that a transfer is dropped, withheld or differs. The coordinator purges none of those. */
+static bool print_unsent(struct cli *cli, struct details *details, const char *const *parameters, struct recorded *list,
+                         struct error *error) {
+    static const char *const groups[] = {"unpaid", "dropped"};
+    const char *wanted = parameters[2];
+    struct db *db = NULL;
+    bool is_ok = cli_connect(cli, 0, CLI_QUERY_MS, &db, error);
+    for (size_t i = 0; is_ok && i < sizeof groups / sizeof *groups; i++) {
+        struct report_rows rows;
+        const char *values[TRANSFER_COLUMNS];
+        is_ok = report_ask(db, &report_transfers, (const char *const[]){parameters[0], parameters[1], groups[i]},
+                           REPORT_ROWS_MAX, &rows, error);
+        for (size_t row = 0; is_ok && row < rows.count; row++) {
+            report_read(&rows, row, values);
+            json_object_set_new_nocheck(list->unsent, values[TRANSFER_PAYEE], json_true());
+            bool is_wanted =
+                wanted == NULL || strcmp(wanted, groups[i]) == 0 || strcmp(wanted, values[TRANSFER_STATE]) == 0;
+            if (is_wanted && list->left-- > 0) {
+                fill_details(details, values);
+                output_row(&list->output, values);
+            }
+        }
+        report_release(&rows);
+    }
+    db_free(db);
+    return is_ok;
+}
+
+/* A new installation knows nothing of the periods that an earlier one has released. */
+enum knowledge { KNOWS_ALL, KNOWS_UNSENT, KNOWS_NOTHING };
+
+static enum cli_exit list_recorded(struct cli *cli, struct details *details, const char *const *parameters,
+                                   enum knowledge knowledge) {
     struct recorded list = {.left = REPORT_ROWS};
     struct error error;
     if (!arguments_number(&cli->arguments, "limit", 1, REPORT_ROWS_MAX, &list.left, &error) ||
         !report_check(&report_transfers, parameters, &error))
         return cli_fail_usage(cli, &error);
+    buf_append_text(&list.prefix, buf_text(&details->prefix));
+    list.unsent = memory_or_exit(json_object());
     output_begin(&list.output, cli->out, cli->format, cli->colored, report_transfers.columns, TRANSFER_COLUMNS);
-    bool is_ok = transfer_record_list(db, parameters[0], parameters[1], parameters[2], &list.prefix,
-                                      &(struct app_reader){print_recorded, &list}, &error);
+    enum cli_exit code = CLI_YES;
+    if (knowledge == KNOWS_UNSENT && !print_unsent(cli, details, parameters, &list, &error))
+        code = cli_fail_with(cli, &error);
+    else if (!transfer_record_list(details->db, parameters[0], parameters[1], parameters[2], &list.prefix,
+                                   &(struct app_reader){print_recorded, &list}, &error))
+        code = app_db_fail(cli, &error);
     output_end(&list.output);
-    if (is_ok && list.prefix.size == 0)
-        cli_note(cli, NOTHING);
-    else if (is_ok)
-        cli_note(cli, "the coordinator does not know it, so this list is from the application's record%s",
+    if (code == CLI_YES && list.prefix.size == 0)
+        cli_note(cli, "the application's record has no such release or transfer; see 'leasectl transfer count'");
+    else if (code == CLI_YES)
+        cli_note(cli, "%s from the application's record%s",
+                 knowledge == KNOWS_UNSENT ? "the sent transfers are"
+                                           : "the coordinator does not know it, so this list is",
                  list.left < 0 ? "; raise --limit for the rest" : "");
+    json_decref(list.unsent);
     buf_release(&list.prefix);
-    return is_ok ? CLI_YES : app_db_fail(cli, &error);
+    return code;
 }
 
-/* The listing itself reports an error. */
-static bool is_unknown(struct cli *cli, const char *kind, const char *lease) {
+/* The listing itself reports an error. If the transfers may be purged, `ret_prefix` gets what precedes their payees. */
+static enum knowledge ask_coordinator(struct cli *cli, const char *kind, const char *lease, struct buf *ret_prefix) {
     struct db *db = NULL;
     struct db_result *found = NULL;
     struct db_params params;
     struct error error;
+    enum knowledge knowledge = KNOWS_ALL;
     db_params_init(&params);
     db_param_text(&params, kind);
     db_param_text(&params, lease);
-    bool has_none = cli_connect(cli, 0, CLI_QUERY_MS, &db, &error) &&
-                    db_query_text(db,
-                                  "SELECT 1 FROM lease.releases WHERE lease = $2::text AND $1::text IN ('', kind) "
-                                  "UNION ALL SELECT 1 FROM lease.transfers WHERE lease = $2 AND $1 IN ('', kind)",
-                                  &params, &found, &error) &&
-                    db_rows(found) == 0;
+    if (cli_connect(cli, 0, CLI_QUERY_MS, &db, &error) &&
+        db_query_text(db, cli_query("commands/transfers_known"), &params, &found, &error)) {
+        if (db_rows(found) == 0) {
+            knowledge = KNOWS_NOTHING;
+        } else if (!db_is_null(found, 0, 0)) {
+            knowledge = KNOWS_UNSENT;
+            buf_append_text(ret_prefix, db_text(found, 0, 0, NULL));
+        }
+    }
     db_result_free(found);
     db_params_release(&params);
     db_free(db);
-    return has_none;
+    return knowledge;
 }
 
 static enum cli_exit run_ls(struct cli *cli) {
@@ -116,14 +166,19 @@ static enum cli_exit run_ls(struct cli *cli) {
         !app_db_open(cli->options.app_database, CLI_QUERY_MS, &details.db, &details.error))
         return app_db_fail(cli, &details.error);
     const char *const parameters[] = {kind, lease, arguments_text(&cli->arguments, "state")};
-    bool is_released = (details.db == NULL && parameters[2] == NULL) || !is_unknown(cli, kind, lease);
+    enum knowledge knowledge = ask_coordinator(cli, kind, lease, &details.prefix);
+    bool lacks_sent = knowledge == KNOWS_UNSENT && (parameters[2] == NULL || strcmp(parameters[2], "sent") == 0);
     const char *nothing =
-        is_released && parameters[2] != NULL
+        knowledge != KNOWS_NOTHING && parameters[2] != NULL && !lacks_sent
             ? "the period is released, and no transfer is in that state; 'leasectl transfer count' has the totals"
             : NOTHING;
     const struct listing listing = {&report_transfers, nothing, details.db != NULL ? &fill : NULL};
-    enum cli_exit code = details.db != NULL && !is_released ? list_recorded(cli, details.db, parameters)
-                                                            : listing_run(cli, &listing, parameters);
+    enum cli_exit code = details.db != NULL && knowledge != KNOWS_ALL
+                             ? list_recorded(cli, &details, parameters, knowledge)
+                             : listing_run(cli, &listing, parameters);
+    if (code == CLI_YES && lacks_sent && details.db == NULL)
+        cli_note(cli, "the period is older than its kind's --keep: add --app-database to list its sent transfers");
+    buf_release(&details.prefix);
     app_db_free(details.db);
     transfer_record_release(&details.record);
     return details.has_failed ? app_db_fail(cli, &details.error) : code;
@@ -133,20 +188,21 @@ const struct cli_command command_transfer_count = {
     .name = "transfer count",
     .usage = "KIND/JOB[/PERIOD] [--limit N]",
     .summary = "count the transfers of a release's periods, by state",
-    .help = "JOB is the release. A payee whose amount is 0 is not counted.\n"
-            "The total is that of all payees, so a negative amount lowers it, although no money moves for that payee.\n"
-            "\n"
-            "  waiting     in the outbox, or in progress\n"
-            "  sent        the bank has it, or an operator has recorded it with --paid-elsewhere\n"
-            "  held        the application holds it back; it goes by itself once the hold is cleared\n"
-            "  refused     nothing was paid\n"
-            "  returned    the bank had accepted it, and has returned the money\n"
-            "  undecided   the bank may or may not have paid\n"
-            "  differs     paid before the period was redone, and another amount is due now\n"
-            "  withheld    not sent, because the period is being redone or was closed; its next release sends it\n"
-            "  failed      its item died of something else, such as workers that crashed; retry it\n"
-            "  dropped     an operator has dismissed or cancelled it, or the application has cancelled it\n"
-            "  purged      it ended longer ago than its kind's --keep; the table leasehold_transfer still has it\n",
+    .help =
+        "JOB is the release. A payee whose amount is 0 is not counted.\n"
+        "The total is that of all payees, so a negative amount lowers it, although no money moves for that payee.\n"
+        "\n"
+        "  waiting     in the outbox, or in progress\n"
+        "  sent        the bank has it, or an operator has recorded it with --paid-elsewhere\n"
+        "  held        the application holds it back; it goes by itself once the hold is cleared\n"
+        "  refused     nothing was paid\n"
+        "  returned    the bank had accepted it, and has returned the money\n"
+        "  undecided   the bank may or may not have paid\n"
+        "  differs     paid before the period was redone, and another amount is due now\n"
+        "  withheld    not sent, because the period is being redone or was closed; its next release sends it\n"
+        "  failed      its item died of something else, such as workers that crashed; retry it\n"
+        "  dropped     an operator has dismissed or cancelled it, or the application has cancelled it\n"
+        "  purged      only the application's record still has it: use 'leasectl transfer ls' with --app-database\n",
     .examples = "$ leasectl transfer count settlement/send-royalties/2026-06\n  shows whether June is paid\n",
     .options = (const struct argument_option[]){{"limit", 'n', "N", "maximum number of periods (100)"}, {0}},
     .words_least = 1,
@@ -162,6 +218,7 @@ const struct cli_command command_transfer_ls = {
         "JOB is the release. Transfers that need an operator come first. Those that are still in the outbox are\n"
         "not listed; 'leasectl transfer count' includes them, and explains the states.\n"
         "With --app-database, it also shows the amount that is due, the receipt, and the bank's last error.\n"
+        "It then also lists the transfers that were sent longer ago than their kind's --keep.\n"
         "Pay one by hand only after 'leasectl transfer resolve --paid-elsewhere', or the payee may be paid twice.\n",
     .examples = "$ leasectl transfer ls settlement/send-royalties/2026-06 --state unpaid\n"
                 "  shows who is not paid yet, except those whose transfers an operator has dropped\n"

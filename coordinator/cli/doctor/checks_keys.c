@@ -1,6 +1,7 @@
 /* Checks that Leasehold's tables in the application's database still have their keys. A key is what refuses a second
  * record of a transfer or a chunk, and a tool that copies tables may leave it out. */
 #include "coordinator/cli/appdb/app_job.h"
+#include "coordinator/cli/apply/indexes.h"
 #include "coordinator/cli/doctor/checks.h"
 #include "coordinator/cli/cli_query.h"
 
@@ -27,6 +28,17 @@ static void say_missing(struct checks *checks, const char *table, const char *co
     buf_release(&remedy);
 }
 
+static void look_at_indexes(struct checks *checks) {
+    struct buf remedy = BUF_INIT;
+    struct error error;
+    if (!indexes_append_missing(&checks->plan, &remedy, &error))
+        checks_say_unseen(checks, "indexes", error.message);
+    else if (remedy.size > 0)
+        checks_say(checks, DOCTOR_WARNING, "index_missing", "tables", buf_text(&remedy),
+                   "jobs, returns and reports slow down as these tables grow");
+    buf_release(&remedy);
+}
+
 void checks_look_at_keys(struct checks *checks, struct buf *fine) {
     bool is_mysql = checks->plan.dialect == APP_MYSQL;
     const char *query = cli_query(is_mysql ? "doctor/key_mysql" : "doctor/key");
@@ -41,5 +53,6 @@ void checks_look_at_keys(struct checks *checks, struct buf *fine) {
         if (is_missing)
             say_missing(checks, table, keys[i].columns);
     }
+    look_at_indexes(checks);
     buf_append_text(fine, "no table of Leasehold's has lost its key");
 }

@@ -11,10 +11,11 @@
 #include "coordinator/cli/outbox/transfer_restore.h"
 #include "coordinator/cli/appdb/transfer_record.h"
 
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { KEYS_MAX = 1000, LISTEN_MS = 1000 };
+enum { KEYS_MAX = 1000, LISTEN_MS = 1000, PROGRESS_KEYS = 5 * KEYS_MAX };
 
 /* The columns of outbox_rivals.sql. */
 enum { KIN, LIVE_NAME, LIVE_AT, HIGHEST_MARK, STRANGERS, KEPT_FROM, INSTALLED_AT, FACTS };
@@ -70,11 +71,8 @@ static bool await_silence(struct restore *restore, struct buf *live_name, struct
     return is_ok;
 }
 
-static void note_row(void *context, const struct app_row *row) {
-    struct restore *restore = context;
-    for (size_t i = restore->first; i < restore->end; i++)
-        if (restore->fates[i] == NO_ROW && strcmp(db_text(restore->items, i, ITEM_KEY, NULL), row->values[0]) == 0)
-            restore->fates[i] = AGAIN;
+static void note_key(void *keys, const struct app_row *row) {
+    json_object_set_new_nocheck(keys, row->values[0], json_true());
 }
 
 /* Writes the keys of the call in progress as a JSON array: all, or those whose items ran. */
@@ -103,18 +101,29 @@ static bool rerun(struct restore *restore, struct error *error) {
         is_ok = transfer_restore_keys(&restore->transfers, buf_text(&keys), error);
         write_keys(restore, false, &keys);
         const char *const parameters[] = {action->source.kind, buf_text(&keys), action->is_dry ? "1" : "0", NULL};
+        json_t *with_row = memory_or_exit(json_object());
         is_ok = is_ok &&
-                outbox_db_call(action->sender.db, "rerun", parameters, &(struct app_reader){note_row, restore}, error);
+                outbox_db_call(action->sender.db, "rerun", parameters, &(struct app_reader){note_key, with_row}, error);
+        for (size_t i = restore->first; i < restore->end; i++)
+            if (json_object_get(with_row, db_text(restore->items, i, ITEM_KEY, NULL)) != NULL)
+                restore->fates[i] = AGAIN;
+        json_decref(with_row);
+        if (is_ok && restore->end % PROGRESS_KEYS == 0)
+            cli_note(action->cli, "%zu of %zu items are done", restore->end, count);
     }
     buf_release(&keys);
     return is_ok;
 }
 
-/* Nobody remembers what an earlier installation has sent or stopped since the dump. */
+static bool is_dump_too_old(const struct restore *restore) {
+    return restore->since_us < restore->facts[KEPT_FROM] || restore->since_us < restore->facts[INSTALLED_AT];
+}
+
+/* Nobody remembers the transfers that were purged since the dump, or those of an earlier installation. */
 static bool doubt_older_transfers(struct restore *restore, struct error *error) {
     struct outbox_action *action = restore->action;
     bool has_transfers = false;
-    if (action->is_dry || restore->since_us >= restore->facts[INSTALLED_AT])
+    if (action->is_dry || !is_dump_too_old(restore))
         return true;
     return outbox_db_has_transfers(action->sender.db, action->source.kind, &has_transfers, error) &&
            (!has_transfers || transfer_record_doubt_all(action->sender.db, restore->since_us, error));
@@ -186,7 +195,7 @@ static void print(const struct restore *restore) {
     if (restore->transfers.has_lost_redo)
         cli_note(cli, "warning: a period was redone after the dump, which has its earlier amounts. Redo it again "
                       "before you start the workers, or a payee who is still unpaid can get the earlier amount");
-    if (restore->since_us < restore->facts[KEPT_FROM] || restore->since_us < restore->facts[INSTALLED_AT])
+    if (is_dump_too_old(restore))
         cli_note(cli, "warning: the dump is older than the kind's --keep or than this installation, so the list lacks "
                       "files that were deleted "
                       "earlier: compare the database with the store. It also lacks earlier transfers, which a Sender "
@@ -253,6 +262,7 @@ const struct cli_command command_outbox_restored = {
             "              if the store lacks it, restore the file or remove the reference\n"
             "  cancelled   it had not begun, and the restored database has not sent it\n"
             "\n"
+            "If it is interrupted, run it again; the kind stays paused until then.\n"
             "A copy whose original is still forwarded is refused; finding that out can take 15 s.\n"
             "Needs a forwarder's privileges, and read access to the coordinator's database.\n",
     .examples = "$ leasectl outbox restored files --app-database mysql://shop@db/shop --actor ann --reason restore -o "

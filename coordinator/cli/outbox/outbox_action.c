@@ -98,21 +98,42 @@ bool outbox_action_ask(struct outbox_action *action, const char *query, const ch
     return is_ok;
 }
 
-static bool is_paused(struct outbox_action *action, bool *ret_is_paused, struct error *error) {
+enum pause { NOT_PAUSED, PAUSED, PAUSED_FOR_RESTORE };
+
+static bool read_pause(struct outbox_action *action, enum pause *ret_pause, struct error *error) {
     struct db_result *rows = NULL;
     bool is_ok = outbox_action_ask(action, "outbox/outbox_paused", NULL, NULL, &rows, error);
-    *ret_is_paused = is_ok && db_rows(rows) > 0;
+    *ret_pause = NOT_PAUSED;
+    if (is_ok && db_rows(rows) > 0)
+        *ret_pause = *db_text(rows, 0, 0, NULL) == '1' ? PAUSED_FOR_RESTORE : PAUSED;
     db_result_free(rows);
     return is_ok;
 }
 
+/* `members` follow the operator's fields. */
+static bool ask_for_pause(struct outbox_action *action, const char *members, enum pause *ret_pause,
+                          struct error *error) {
+    struct buf data = BUF_INIT;
+    buf_appendf(&data, "{%s%s}", buf_text(&action->who), members);
+    bool is_ok =
+        exchange_send_as(action->sender.exchange, LEASE_COMMAND_PAUSE, action->source.kind, buf_text(&data), error) &&
+        exchange_drain(action->sender.exchange, error) && read_pause(action, ret_pause, error);
+    buf_release(&data);
+    return is_ok;
+}
+
 bool outbox_action_pause(struct outbox_action *action, bool *ret_was_paused, struct error *error) {
-    bool is_now = false;
-    return is_paused(action, ret_was_paused, error) &&
-           (*ret_was_paused ||
-            (outbox_action_send(action, LEASE_COMMAND_PAUSE, action->source.kind, true, error) &&
-             is_paused(action, &is_now, error) &&
-             (is_now || error_set(error, ERROR_FATAL, "not_paused", "the kind could not be paused"))));
+    bool is_restore = action->cause != NULL && strcmp(action->cause, "restore") == 0;
+    enum pause pause = NOT_PAUSED;
+    if (!read_pause(action, &pause, error))
+        return false;
+    *ret_was_paused = pause == PAUSED || (pause == PAUSED_FOR_RESTORE && !is_restore);
+    if (pause == NOT_PAUSED && is_restore && !ask_for_pause(action, ",\"cause\":\"restore\"", &pause, error))
+        return false;
+    /* A coordinator of release 0.8.0 refuses a pause with a cause. */
+    if (pause == NOT_PAUSED && !ask_for_pause(action, "", &pause, error))
+        return false;
+    return pause != NOT_PAUSED || error_set(error, ERROR_FATAL, "not_paused", "the kind could not be paused");
 }
 
 bool outbox_action_allow(struct outbox_action *action, const char *how, struct error *error) {

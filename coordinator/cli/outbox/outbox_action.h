@@ -33,7 +33,7 @@ enum cli_exit outbox_action_fail(struct outbox_action *action, const struct erro
 /* Sends the operator's command and, unless more follow, waits for the results. */
 bool outbox_action_send(struct outbox_action *action, enum lease_command command, const char *subject, bool is_last,
                         struct error *error) MUST_USE;
-/* Pauses the kind, and checks that it is paused. */
+/* Pauses the kind, and checks that it is paused. A restore takes the pause of an interrupted one for its own. */
 bool outbox_action_pause(struct outbox_action *action, bool *ret_was_paused, struct error *error) MUST_USE;
 /* `how` is the announcement's `allow`. */
 bool outbox_action_allow(struct outbox_action *action, const char *how, struct error *error) MUST_USE;

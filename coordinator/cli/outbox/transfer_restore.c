@@ -102,14 +102,26 @@ static bool update_record(struct transfer *transfer) {
     return true;
 }
 
+static bool read_records(struct app_db *db, struct transfer *transfers, size_t count, struct error *error) {
+    const char **names = (const char **)memory_alloc_array(count, sizeof *names);
+    struct transfer_record *records = memory_alloc_array(count, sizeof *records);
+    for (size_t i = 0; i < count; i++)
+        names[i] = transfers[i].copy[NAME];
+    bool is_ok = transfer_record_read_many(db, names, count, records, error);
+    for (size_t i = 0; i < count; i++)
+        transfers[i].record = records[i];
+    free((void *)names);
+    free(records);
+    return is_ok;
+}
+
 static bool write_records(struct transfer_restore *restore, struct transfer *transfers, size_t count,
                           struct error *error) {
     struct app_db *db = restore->action->sender.db;
     struct buf rows = BUF_INIT;
-    bool is_ok = transfer_record_require_tables(db, error);
+    bool is_ok = transfer_record_require_tables(db, error) && read_records(db, transfers, count, error);
     for (struct transfer *one = transfers; is_ok && one < transfers + count; one++) {
-        is_ok = transfer_record_read(db, one->copy[NAME], &one->record, error);
-        if (is_ok && one->record.is_outdated && (one->payment > 1 || !copy_is(one, CURRENCY, "")))
+        if (one->record.is_outdated && (one->payment > 1 || !copy_is(one, CURRENCY, "")))
             is_ok = error_set(error, ERROR_FATAL, "no_outbox",
                               "the dump has older tables: run 'leasectl apply' first [record_outdated]");
         restore->has_lost_redo |= has_lost_redo(one);
@@ -144,14 +156,14 @@ static bool write_notices(struct app_db *db, const struct transfer *transfer, st
 }
 
 /* A listed item must end before it can be requested again. A period that the dump has not released enqueues its own. */
-static bool request_again(struct outbox_action *action, const struct transfer *transfer, struct error *error) {
+static bool request_again(struct outbox_action *action, const struct transfer *transfer, struct buf *requests,
+                          struct error *error) {
     const char *name = transfer->copy[NAME];
     if (copy_is(transfer, IS_LISTED, "1") && !outbox_action_send(action, LEASE_COMMAND_DISMISS, name, false, error))
         return false;
     bool needs_row =
         !copy_is(transfer, IS_NEW, "1") && transfer->record.seal.size > 0 && outbox_action_find(action, name) == NULL;
-    return !needs_row ||
-           transfer_record_enqueue(action->sender.db, action->source.kind, name, &transfer->record, error);
+    return !needs_row || transfer_record_append_request(action->sender.db, name, &transfer->record, requests, error);
 }
 
 static bool restore_all(struct transfer_restore *restore, const struct db_result *copies, struct error *error) {
@@ -164,9 +176,13 @@ static bool restore_all(struct transfer_restore *restore, const struct db_result
         transfers[i].payment = strtol(transfers[i].copy[PAYMENT], NULL, 10);
         restore->count += !copy_is(&transfers[i], IS_NEW, "1");
     }
+    struct buf requests = BUF_INIT;
     bool is_ok = action->is_dry || write_records(restore, transfers, count, error);
     for (size_t i = 0; is_ok && !action->is_dry && i < count; i++)
-        is_ok = write_notices(action->sender.db, &transfers[i], error) && request_again(action, &transfers[i], error);
+        is_ok = write_notices(action->sender.db, &transfers[i], error) &&
+                request_again(action, &transfers[i], &requests, error);
+    is_ok = is_ok && transfer_record_write_requests(action->sender.db, action->source.kind, &requests, error);
+    buf_release(&requests);
     for (size_t i = 0; i < count; i++)
         transfer_record_release(&transfers[i].record);
     free(transfers);

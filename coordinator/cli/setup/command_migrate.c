@@ -5,6 +5,7 @@
 #include "common/crash.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/cli_query.h"
+#include "coordinator/cli/setup/lock_holders.h"
 #include "coordinator/report/embedded.h"
 #include "coordinator/startup/migration.h"
 
@@ -15,12 +16,14 @@
 enum { LOCK_WAIT_MS = 300000 };
 /* Beside coordinators: attempts to get the locks, and the time that renewals have between two. */
 enum { ROLLING_TRIES = 20, ROLLING_PAUSE_MS = 1500 };
+/* A long transaction is waited for at least this long. After a failed try, so is one that is only suspected. */
+enum { HOLDER_WAIT_MS = 60000, SUSPECT_WAIT_MS = 20000 };
 
 static const struct argument_option options[] = {
     {"plan", 0, NULL, "the same as 'migrate plan'"},
     {"validate", 0, NULL, "the same as 'migrate validate'"},
     {"sql-dir", 0, "DIR", "use the files in this directory instead of the built-in ones"},
-    {"wait", 'w', "SECONDS", "how long to wait for the server to accept connections"},
+    {"wait", 'w', "SECONDS", "how long to wait for the server to accept connections, and for a transaction that holds a lock (at least 60)"},
     {"beside-coordinators", 0, NULL, "also apply files that need coordinators stopped; running ones may fail"},
     {0},
 };
@@ -50,6 +53,8 @@ struct migrate {
     struct migration_history history;
     struct migration_plan plan;
     struct output output;
+    struct buf scripts; /* the text of the files that are due */
+    int64_t wait_ms;
     bool is_rolling; /* coordinators may be running, and can go on */
 };
 
@@ -249,16 +254,11 @@ static bool apply_file(struct db *db, const struct migration *file, int64_t *ret
 /* A reader locks a view before its tables, whereas the files alter a table before its views. So the views that the
  * files replace are locked first. Otherwise every reader that arrives in between would cost the migration a try. */
 static bool pause_coordinators_and_readers(struct migrate *migrate, struct error *error) {
-    struct buf scripts = {0};
-    for (size_t i = 0; i < migrate->plan.count; i++)
-        if (is_due(&migrate->plan.steps[i]))
-            buf_append_text(&scripts, migrate->plan.steps[i].file->text);
-
     struct db *db = migrate->db;
     struct db_result *locks = NULL;
     struct db_params params;
     db_params_init(&params);
-    db_param_text(&params, buf_text(&scripts));
+    db_param_text(&params, buf_text(&migrate->scripts));
     bool is_ok = db_query(db, NULL, cli_query("setup/view_locks"), &params, &locks, error) &&
                  db_execute(db, cli_query("setup/join_roles"), error) &&
                  db_execute(db, cli_query("setup/pause_coordinators"), error);
@@ -266,7 +266,6 @@ static bool pause_coordinators_and_readers(struct migrate *migrate, struct error
         is_ok = db_execute(db, db_text(locks, 0, 0, NULL), error);
     db_result_free(locks);
     db_params_release(&params);
-    buf_release(&scripts);
     return is_ok;
 }
 
@@ -293,13 +292,21 @@ static bool apply_steps(struct migrate *migrate, const struct migration_step *st
 
 /* Coordinators must never see new tables with old functions, so all files share one transaction. */
 static bool apply_rolling(struct migrate *migrate, struct error *error) {
-    for (int tries = 1; !apply_steps(migrate, migrate->plan.steps, migrate->plan.count, error); tries++) {
+    int64_t wait_ms = migrate->wait_ms > HOLDER_WAIT_MS ? migrate->wait_ms : HOLDER_WAIT_MS;
+    const struct lock_wait known = {buf_text(&migrate->scripts), false, clock_monotonic_us() + wait_ms * 1000};
+    for (int tries = 1; lock_holders_await(migrate->cli, migrate->db, &known, error); tries++) {
+        if (apply_steps(migrate, migrate->plan.steps, migrate->plan.count, error))
+            return true;
         if ((strcmp(error->code, "55P03") != 0 && strcmp(error->code, "40P01") != 0) || tries == ROLLING_TRIES)
             return false;
         cli_note(migrate->cli, "another transaction holds a lock; retrying (%d of %d)", tries, ROLLING_TRIES);
         cli_pause_ms(ROLLING_PAUSE_MS);
+        /* A file may take a lock that its text does not show. */
+        const struct lock_wait suspected = {"", true, clock_monotonic_us() + SUSPECT_WAIT_MS * INT64_C(1000)};
+        if (!lock_holders_await(migrate->cli, migrate->db, &suspected, error) && clock_monotonic_us() > known.until_us)
+            return false;
     }
-    return true;
+    return false;
 }
 
 static void show_progress(void *cli, const char *text) {
@@ -309,8 +316,14 @@ static void show_progress(void *cli, const char *text) {
 static bool apply_all(struct migrate *migrate, struct error *error) {
     if (migrate->history.count > 0) /* a new database has nothing that takes time */
         db_set_info_handler(migrate->db, show_progress, migrate->cli);
+    for (size_t i = 0; i < migrate->plan.count; i++)
+        if (is_due(&migrate->plan.steps[i]))
+            buf_appendf(&migrate->scripts, "%s\n", migrate->plan.steps[i].file->text);
     if (migrate->is_rolling)
         return apply_rolling(migrate, error);
+    const struct lock_wait unbounded = {buf_text(&migrate->scripts), false, INT64_MAX};
+    if (migrate->history.count > 0 && migrate->plan.pending > 0 && !lock_holders_await(migrate->cli, migrate->db, &unbounded, error))
+        return false;
     for (size_t i = 0; i < migrate->plan.count; i++)
         if (is_due(&migrate->plan.steps[i]) && !apply_steps(migrate, &migrate->plan.steps[i], 1, error))
             return false;
@@ -366,10 +379,9 @@ static enum cli_exit run(struct cli *cli) {
     static const char *const actions[] = {"apply", "plan", "validate", NULL};
     struct migrate migrate = {.cli = cli};
     struct error error;
-    int64_t wait_ms = 0;
     const char *folder = arguments_text(&cli->arguments, "sql-dir");
     if (!arguments_action(&cli->arguments, actions, "apply", &migrate.action, &error) ||
-        !arguments_duration_ms(&cli->arguments, "wait", &wait_ms, &error))
+        !arguments_duration_ms(&cli->arguments, "wait", &migrate.wait_ms, &error))
         return cli_fail_usage(cli, &error);
     bool is_loaded = folder ? migration_set_load_folder(&migrate.set, folder, &error)
                             : migration_set_load(&migrate.set, embedded_sql, embedded_sql_count, &error);
@@ -377,11 +389,12 @@ static enum cli_exit run(struct cli *cli) {
         return cli_fail_with(cli, &error);
     enum cli_exit code = CLI_YES;
     bool applies = strcmp(migrate.action, "apply") == 0;
-    if (!(applies ? cli_connect_session : cli_connect)(cli, wait_ms, CLI_UNBOUNDED, &migrate.db, &error))
+    if (!(applies ? cli_connect_session : cli_connect)(cli, migrate.wait_ms, CLI_UNBOUNDED, &migrate.db, &error))
         code = cli_fail_with(cli, &error);
     else
         code = applies ? bring_up(&migrate) : look(&migrate);
     db_free(migrate.db); /* which gives the lock back */
+    buf_release(&migrate.scripts);
     migration_plan_release(&migrate.plan);
     migration_history_release(&migrate.history);
     migration_set_release(&migrate.set);
@@ -406,7 +419,9 @@ const struct cli_command command_migrate = {
         "CREATE on the database and, the first time, CREATEROLE.\n"
         "\n"
         "On a database that is in use, all files are applied in one transaction while decisions wait. If a\n"
-        "pending file needs the coordinators stopped, nothing is applied and the exit code is 75.\n",
+        "pending file needs the coordinators stopped, nothing is applied and the exit code is 75.\n"
+        "The same holds if a long transaction, such as a backup, keeps a lock for the whole wait. Its session is\n"
+        "named, and decisions go on meanwhile.\n",
     .examples =
         "$ leasectl migrate --database 'host=db dbname=leasehold user=postgres' --wait 30\n"
         "  waits for the server, then applies what is missing\n"

@@ -3,7 +3,9 @@
 SELECT t.kind || '/' || t.lease, t.payee, t.state,
        to_char(t.since AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'), NULL, NULL, NULL
   FROM (SELECT x.*, substr(x.lease, length(r.prefix) + 1) AS payee
-          FROM lease.releases AS r JOIN lease.transfers AS x ON x.kind = r.sends AND x.lease >= r.prefix AND x.lease < r.prefix_end
+          FROM lease.releases AS r,
+               unnest('{ready,held,dead,cancelled}'::text[] || CASE WHEN coalesce($3::text, 'sent') = 'sent' THEN '{finished}'::text[] END) AS i (state),
+               lease.transfers_in(r.sends, r.prefix, i.state, CASE i.state WHEN 'finished' THEN $4::bigint END) AS x
          WHERE ($1::text IS NULL OR r.kind = $1) AND r.lease = $2::text
         UNION ALL
         SELECT x.*, substring(x.lease FROM '^[^/]*/[^/]*/[^/]*/(.*)$') FROM lease.transfers AS x

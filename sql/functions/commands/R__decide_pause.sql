@@ -6,7 +6,8 @@ LANGUAGE plpgsql AS $$
 DECLARE
   r lease.result := lease.unapplied(NULL, c, CASE c.command WHEN 'pause' THEN 'paused' ELSE 'resumed' END);
 BEGIN
-  UPDATE lease.kind k SET is_paused = c.command = 'pause' WHERE k.kind = c.kind;
+  UPDATE lease.kind k SET is_paused = c.command = 'pause', pause_cause = CASE WHEN c.command = 'pause' AND NOT k.is_paused THEN c.verdict END
+   WHERE k.kind = c.kind;
   r.payload := lease.operator_of(c);
   RETURN r;
 END

@@ -16,9 +16,12 @@ BEGIN
   IF c.code = 'deleter' AND k.mode = 'pool' THEN
     INSERT INTO lease.deleter VALUES (c.kind, c.why, p_at) ON CONFLICT (kind) DO UPDATE SET cause = c.why, started_at = p_at;
     RETURN r;
+  ELSIF c.code = 'holds' AND k.mode = 'pool' THEN
+    r.basis := lease.stopped_holds(c.kind, p_at);
+    RETURN r;
   END IF;
   v_calendar.job := split_part(c.subject, '/', 1);
-  r.field := CASE WHEN c.code = 'deleter' OR k.mode = 'pool' THEN 'code'
+  r.field := CASE WHEN c.code IN ('deleter', 'holds') OR k.mode = 'pool' THEN 'code'
                   WHEN strpos(c.subject, '/') < 2 THEN 'subject'
                   WHEN v_calendar.every IS NULL THEN NULL
                   WHEN lease.first_day(v_calendar, v_calendar.first) IS NULL THEN 'first'
@@ -29,7 +32,7 @@ BEGIN
     r.reason := 'out_of_range';
     r.state := NULL;
     r.basis := jsonb_build_object('detail', CASE
-      WHEN r.field = 'code' THEN 'must be deleter for a pool kind, and only for one'
+      WHEN r.field = 'code' THEN 'must be deleter or holds for a pool kind, and only for one'
       WHEN r.field = 'subject' THEN 'must be JOB/PERIOD'
       WHEN r.field = 'first' THEN format('must name a %s of the years 2000 to 2999, such as %s', v_calendar.every,
                                          CASE v_calendar.every WHEN 'month' THEN '2026-06' ELSE '2026-06-01' END)

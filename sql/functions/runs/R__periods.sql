@@ -82,6 +82,9 @@ BEGIN
      SET state = j.state, code = j.basis ->> 'code', attempts = p.attempts, start_overs = p.start_overs, began_at = p.began_at,
          worked = p.worked, result = p.result, is_retired = p.is_retired, doubts_dismissed_by = NULL, place = p.place
    WHERE h.lease = j.subject AND h.kind = j.kind;
+  IF p.result ? 'transfers' THEN
+    INSERT INTO lease.arriving_release VALUES (j.kind, j.subject) ON CONFLICT (lease, kind) DO UPDATE SET count_at = NULL;
+  END IF;
   DELETE FROM lease.period_attempt a
    WHERE a.lease = j.subject AND a.kind = j.kind AND a.result IS NULL
      AND a.number <= (SELECT x.number FROM lease.period_attempt x WHERE x.lease = j.subject AND x.kind = j.kind

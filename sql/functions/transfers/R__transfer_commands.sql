@@ -111,6 +111,10 @@ BEGIN
       ELSIF lease.is_resting(l) THEN
         d.lease.health.code := 'dropped';
       END IF;
+      -- An attempt that is under way may have found a hold, which it can no longer report.
+      IF t.state IN ('held', 'begun') THEN
+        INSERT INTO lease.recent_stop VALUES (t.kind, t.lease, p_at) ON CONFLICT (kind, lease) DO UPDATE SET at = p_at;
+      END IF;
     WHEN (d.result).outcome = 'retried' THEN
       t := lease.after_retry(t, l, c, p_at);
     WHEN c.command IN ('finish', 'fail', 'release') AND (d.result).changes_lease THEN
@@ -120,6 +124,9 @@ BEGIN
       IF t.state = 'new' THEN   -- Before an adoption, another installation may have granted it.
         SELECT to_timestamp(c.serial / 1000000) INTO t.sendable_since FROM lease.identity i
          WHERE c.serial < extract(epoch FROM i.installed_at) * 1000000;
+        -- In an old period, it may also have been sent and purged.
+        t.sendable_since := least(t.sendable_since, (SELECT min(s.began_at) FROM lease.seals_of_transfer(t.lease) s
+                                                      WHERE s.began_at < (SELECT k.kept_from FROM lease.kinds k WHERE k.kind = t.kind)));
       END IF;
     ELSE
       RETURN d;

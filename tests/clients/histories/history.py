@@ -32,7 +32,7 @@ EARNINGS = {
     "two-currencies": {"EUR": 70, "USD": 90},
 }
 
-MONTH_EVENTS = ("backup", "restore", "redo", "outage", "kill", "adopt", "upgrade")
+MONTH_EVENTS = ("backup", "restore", "redo", "outage", "kill", "adopt", "upgrade", "purge")
 MONTH_STEPS = (*MONTH_EVENTS, "release", "start-over", "work", "adopt-without-backup")
 
 # Two rounds of events that lead to each state in which a transfer can rest.

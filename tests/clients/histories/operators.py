@@ -38,6 +38,11 @@ class Operator:
         rows = self.deployment.place.database.query("SELECT kind || '/' || lease, state FROM lease.transfers")
         return {name.removeprefix(PREFIX): state for name, state in rows}
 
+    def list_transfers(self):
+        release = RUN.replace(RUN.split("/")[1], "send")
+        rows = self.deployment.ctl("transfer", "ls", release, "--limit", "10000", "-o", "json").check(YES).json
+        return {row["payee"]: row["state"] for row in rows}
+
     def _read_withdrawn(self):
         if "outbox_withdrawn" not in self.other_problems:
             return set()

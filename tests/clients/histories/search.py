@@ -172,6 +172,16 @@ class Search:
             self.deployment.bank.before_answer = count_call
             self.work()
 
+    def purge(self):
+        """The kind's `keep` has passed for every transfer that has ended."""
+        if self.deployment.is_released:
+            return  # Release 0.7.0 forgets dropped transfers, which no upgrade can bring back.
+        before = self.operator.list_transfers()
+        self.deployment.waits.skip_keep()
+        after = self.operator.list_transfers()
+        for key, state in before.items():
+            self.accounts[key].check(after.get(key) == state, "A purge changes nothing", f"{state} is {after.get(key)}")
+
     def backup(self):
         self.dump = self.deployment.app.dump()
         self.due_in_dump = {key: account.due for key, account in self.accounts.items()}

@@ -67,6 +67,11 @@ def test_sample(check, seeded, name, stack, more_payees):
 
 
 @pytest.mark.slow
+def test_purge(check, seeded):
+    check(history.known_month("purged", seeded, 60), "python on postgresql")
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("number", range(len(STACKS)))
 def test_each_pair_of_a_payees_events(check, seeded, number):
     check(history.payee_pairs(seeded, has_opening=number >= 2, half=number % 2), STACKS[number])

@@ -47,6 +47,13 @@ class Waits:
         self._change_leases("lease_until = now(), check_at = now() WHERE state = 'held'")
         eventually(lambda: not self.coordinator.query("SELECT 1 FROM lease.lease WHERE state = 'held'"), 90, every=0.1)
 
+    def skip_keep(self):
+        """Purges as if the longest `keep` had passed."""
+        self.coordinator.query("SELECT pg_advisory_xact_lock(1279611205, 5), lease.count_arrivals(100000, now())")
+        self.coordinator.query(
+            "SELECT pg_advisory_xact_lock(1279611205, 5), lease.purge_leases(100000, now() + interval '401 days')"
+        )
+
     def skip_silence_of_forwarder(self):
         self.coordinator.query("UPDATE lease.outbox_source SET seen_at = seen_at - interval '15 seconds'")
 

@@ -63,6 +63,12 @@ def call_bank(url, transfer, method):
         raise kind(error.read().decode()) from None
 
 
+def period_or_calendar(text):
+    """A period with a space is a calendar's length and first period."""
+    every, _, first = text.partition(" ")
+    return leasehold.Calendar(every, first=first, zone="UTC") if first else text
+
+
 class Python:
     def __init__(self, client, database, bank, its_kit=None):
         self.client, self.database, self.bank, self.kit = client, database, bank, its_kit
@@ -78,7 +84,7 @@ class Python:
         """With `follow`, it writes statements after that job. With `crash`, its second chunk fails."""
 
         def pay(chunk):
-            connection = chunk.connection
+            connection, period = chunk.connection, str(chunk.period)
             if options.get("crash") and chunk.position:
                 raise ZeroDivisionError
             if options.get("unprotected"):
@@ -107,11 +113,13 @@ class Python:
             more["totals"] = lambda chunk: {"payees": execute(chunk.connection, "SELECT count(*) FROM royalty")[0][0]}
         if statement := options.get("discard"):
             more["discard"] = lambda chunk: execute(chunk.connection, statement)
-        return self.outcome(self.client.settle, job, period, pay, reads=[], watch="SELECT * FROM earning", **more)
+        return self.outcome(
+            self.client.settle, job, period_or_calendar(period), pay, reads=[], watch="SELECT * FROM earning", **more
+        )
 
     def release(self, job, period, after, to, seal):
-        """`seal` is the approved one, or * for any. A period with a space is a calendar's length and first period."""
-        period = leasehold.Calendar("month", first=period.split()[1], zone="UTC") if " " in period else period
+        """`seal` is the approved one, or * for any."""
+        period = period_or_calendar(period)
         return self.outcome(
             self.client.release, job, period, after=after, to=to, approved=lambda one: seal in ("*", one.seal)
         )

@@ -78,10 +78,9 @@ public final class PayerProbe {
         String second = words.path(2).asText();
         switch (words.get(0).asText()) {
             case "compute":
-                return outcome(() -> compute(client.job(name, second), words.get(3)));
+                return outcome(() -> compute(job(name, second), words.get(3)));
             case "release":
-                JobCall call = !second.contains(" ") ? client.job(name, second)
-                        : client.job(name, JobCalendar.of(Every.MONTH, second.split(" ")[1], "UTC"));
+                JobCall call = job(name, second);
                 return outcome(() -> call.after(words.get(3).asText()).release(words.get(4).asText(),
                         result -> List.of("*", result.seal()).contains(words.get(5).asText())));
             case "result":
@@ -105,6 +104,15 @@ public final class PayerProbe {
                 workers.clear();
                 return null;
         }
+    }
+
+    /** A period with a space is a calendar's length and first period. */
+    private JobCall job(String name, String period) {
+        String[] words = period.split(" ");
+        if (words.length == 1) {
+            return client.job(name, period);
+        }
+        return client.job(name, JobCalendar.of(Every.valueOf(words[0].toUpperCase(Locale.ROOT)), words[1], "UTC"));
     }
 
     private static String outcome(Callable<JobOutcome> call) throws Exception {

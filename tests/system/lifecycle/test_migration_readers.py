@@ -53,3 +53,17 @@ def test_reader_of_an_unchanged_view__is_not_waited_for(small_place, next_versio
     finally:
         reader.close()
     assert "retrying" not in done.err
+
+
+def test_long_reader_of_a_changed_table__is_named_and_awaited_without_a_request_for_a_lock(small_place, next_version):
+    (next_version / "migrations/V901__next.sql").write_text("ALTER TABLE lease.step ADD added int;", encoding="utf-8")
+    backup = small_place.database.connect()
+    backup.cursor().execute("SET application_name = 'nightly'; BEGIN; LOCK lease.step IN ACCESS SHARE MODE")
+    with Leasectl.of(small_place).start("migrate", "--sql-dir", next_version) as migration:
+        try:
+            assert f"waiting for process {backup.get_backend_pid()} (nightly" in migration.stderr.readline().decode()
+            small_place.database.query("SELECT lease.keep_schema(), count(*) FROM lease.steps")
+        finally:
+            backup.close()
+        _, notes = migration.communicate(timeout=120)
+    assert (migration.returncode, b"retrying" in notes) == (YES, False)

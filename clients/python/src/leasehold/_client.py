@@ -472,7 +472,10 @@ class Client:
             name_check = NameCheck(job, transactions, functools.partial(self._report, job.kind))
             host = Host(holder=lambda: self.holder, start=start, report=report, stop=stop)
             if isinstance(period, Calendar):
-                return CalendarCall(job, period, host, transactions).settle()
+                reopen_periods = preparation.reopen_redone_periods if preparation else None
+                return CalendarCall(job, period, host, transactions).settle(reopen_periods)
+            if preparation:
+                preparation.reopen_redone_periods(transactions, only=period)
             return PeriodCall(job, Period(period), host, transactions).settle()
 
     def worker(
@@ -602,12 +605,19 @@ class Client:
     def _start_worker(self, kind: str, handler: Any, bundles: bool, options: WorkerOptions) -> Worker:
         deleter = handler if isinstance(handler, Deleter) else None
         looks_ahead = isinstance(handler, Sender) and "prefetch" not in options
+        rechecks = None
+        # A subclass may prepare what `hold` needs, and a test kit has no rows to postpone.
+        if type(handler) is Sender and _backend.current.outboxes is None:
+            handler, rechecks = handler._with_rechecks(kind)
         handler, loop = adapt(handler, bundles)
         self._check_process()
         with self._lock:
             self._check_usable()
             worker = Worker(self._new_link, kind, handler, loop, looks_ahead, **options)
             self._workers.add(worker)
+            if rechecks:
+                worker._on_drain = rechecks.stop
+                rechecks.start(worker._link)
         if deleter and _backend.current.outboxes is None:  # for `leasectl doctor`, and so not in a test kit
             finding = messages.NO_QUARANTINE(kind) if deleter._quarantine is None else None
             worker._link.tell(kind, "report", "deleter", fields(code="deleter", reason=finding))

@@ -1,6 +1,7 @@
 """The handler that sends a release's transfers."""
 
 import contextlib
+import copy
 from collections.abc import Callable
 from datetime import timedelta
 from typing import Any
@@ -14,6 +15,7 @@ from ._job.output.model_columns import sql_of
 from ._job.transactions import Transactions
 from ._money import names
 from ._money.held_transfer import SenderOptions
+from ._money.hold_rechecks import HoldRechecks
 from ._money.transfer import BankUnavailable as BankUnavailable  # Pickles of release 0.6.0 look for these here.
 from ._money.transfer import Transfer as Transfer
 from ._money.transfer import TransferRefused as TransferRefused
@@ -76,6 +78,15 @@ class Sender:
         self._options = SenderOptions(
             send=send, find=find, hold=hold, record=record, returned=returned, keys_last=seconds, payee=column
         )
+
+    def _with_rechecks(self, kind: str) -> tuple["Sender", HoldRechecks | None]:
+        """Returns the handler for one worker, and the rechecks that the worker must run beside it."""
+        if self._options.hold is None:
+            return self, None
+        rechecks = HoldRechecks(kind, self._options, self._database)
+        sender = copy.copy(self)
+        sender._options = self._options._replace(on_hold=rechecks.wake)
+        return sender, rechecks
 
     def __call__(self, item: Item) -> Json | None:
         if not names.is_transfer(item.name):

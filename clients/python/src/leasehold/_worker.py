@@ -85,6 +85,7 @@ class Worker:
         self._outcomes: Counter[str] = Counter()
         self._active_at = self._reported_at = clock()
         self._is_draining = False
+        self._on_drain: Callable[[], None] = lambda: None
         link.on_grant = self._take
         link.timers.append(self._tick)
         for _ in range(concurrency):
@@ -198,6 +199,7 @@ class Worker:
             if self._is_draining:
                 return
             self._is_draining = True
+            self._on_drain()
             self._demand.close()
             for item in self._in_hand:
                 self._give_back(item)

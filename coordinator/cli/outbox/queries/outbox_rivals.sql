@@ -7,6 +7,6 @@ WITH source AS (SELECT *, origin = $2::text AS is_kin FROM lease.outbox_sources 
 SELECT (SELECT count(*) FROM source WHERE is_kin), (SELECT name FROM live),
        (SELECT (extract(epoch FROM seen_at) * 1000000)::bigint FROM live), (SELECT coalesce(max(mark), 0) FROM source WHERE is_kin),
        (SELECT count(*) FROM source WHERE NOT is_kin AND seen_at > statement_timestamp() - interval '1 minute'),
-       (extract(epoch FROM statement_timestamp() - k.keep_final) * 1000000)::bigint,
+       (extract(epoch FROM k.kept_from) * 1000000)::bigint,
        (SELECT (extract(epoch FROM installed_at) * 1000000)::bigint FROM lease.installation)
   FROM lease.kinds AS k WHERE k.kind = $1::text

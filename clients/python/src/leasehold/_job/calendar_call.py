@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+from collections.abc import Callable
 from typing import NoReturn
 
 from .. import _backend
@@ -20,6 +21,7 @@ from .store import job_table, leftovers
 from .store.calendar_row import CalendarRow, terms_of
 from .store.job_row import PeriodState
 from .store.job_store import JobStore
+from .store.settled_mark import SettledMark
 from .transactions import Transactions
 
 REMINDER_S = 86400  # The calendar is reported this often, in case the coordinator has lost it.
@@ -37,18 +39,34 @@ class CalendarCall:
         self._host = host
         self._transactions = transactions
         self._row = CalendarRow(job.label, transactions)
-        self._states = job_table.read_period_states(transactions, job.label)
-        """The state of each recorded period, by its name."""
+        self._states: dict[str, PeriodState] = {}
+        """The state of each recorded period, by its name. While the SettledMark holds, it has only the recent ones."""
         self._just_compared: str | None = None
         """The period that this call has completed last, and that so needs no search for late changes."""
 
-    def settle(self) -> Outcome:
+    def settle(self, reopen_periods: Callable[[Transactions], None] | None) -> Outcome:
+        """`reopen_periods` is a release's step before it reads what it owes."""
         if self._job.holds_on_change:
             holding_jobs[self._job.label] = self._job
         else:
             holding_jobs.pop(self._job.label, None)
+        mark = SettledMark(self._job, self._calendar, self._transactions)
+        if mark.holds():
+            self._states = dict.fromkeys(mark.recent_periods, PeriodState.FINISHED)
+            self._store_terms()
+            self._report_and_compare()
+            return Outcome.ALREADY_FINISHED
+        if reopen_periods:
+            reopen_periods(self._transactions)
+        self._states = job_table.read_period_states(self._transactions, self._job.label)
         self._refuse_leftovers()
         self._accept_calendar()
+        self._store_terms()
+        if not self._find_owed():
+            mark.write(self._states)
+        return self._settle_owed()
+
+    def _settle_owed(self) -> Outcome:
         finished_before = self._numbers_in(PeriodState.FINISHED)
         has_finished_any = False
         while owed := self._find_owed():
@@ -62,10 +80,13 @@ class CalendarCall:
                 self._compare_after_finish(owed[0], finished_before)
             elif outcome is not Outcome.ALREADY_FINISHED:
                 return outcome
+        self._report_and_compare()
+        return Outcome.FINISHED if has_finished_any else Outcome.ALREADY_FINISHED
+
+    def _report_and_compare(self) -> None:
         if self._is_worth_reporting(self._next_name(), self._describe_calendar()):
             self._try_report(self._next_name(), {})
         self._search_for_late_changes()
-        return Outcome.FINISHED if has_finished_any else Outcome.ALREADY_FINISHED
 
     def _settle_oldest(self, owed: list[int]) -> Outcome:
         oldest, *later = owed
@@ -128,9 +149,14 @@ class CalendarCall:
         accepted = Calendar(note.every, first=note.first, zone="UTC") if note.every else None
         if respelled := period_names.find_respelled(calendar, accepted, self._states):
             self._refuse(respelled)
-        terms = terms_of(calendar) if self._job.seal_columns or self._job.after else None
         if not accepted or accepted.every != calendar.every or calendar._first_day < accepted._first_day:
-            self._accept_new_periods(terms)
+            self._accept_new_periods(self._terms_to_store())
+
+    def _terms_to_store(self) -> Json | None:
+        return terms_of(self._calendar) if self._job.seal_columns or self._job.after else None
+
+    def _store_terms(self) -> None:
+        terms = self._terms_to_store()
         if terms and self._row.note.terms != terms:
             self._row.update(terms=terms)
 

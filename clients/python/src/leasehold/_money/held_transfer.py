@@ -35,10 +35,29 @@ class SenderOptions(NamedTuple):
     returned: Callable[[Any, Transfer, str], object] | None
     keys_last: float | None
     payee: str | None
+    on_hold: Callable[[], None] | None = None
+    """It is set if the worker rechecks holds by itself, and tells the worker of a new one."""
 
 
 class PayeeChanged(Exception):
     """The period was sealed or first paid with another payee's column than the Sender expects."""
+
+
+def argument_of(name: str, row: TransferRow, sendable_since: float | None = None) -> Transfer:
+    """Returns what the application's functions get. Every client must derive the same idempotency key."""
+    run, key = names.split(name)
+    reference = names.reference_of(name, row.payment)
+    digest = hashlib.sha256(f"{row.key_number} {reference}".encode()).digest()
+    known_times = filter(None, [row.keyed_at, sendable_since, time.time()])
+    return Transfer(
+        reference=reference,
+        period=run.rpartition("/")[2],
+        payee=names.payee_of(key, row.currency),
+        amount=Decimal(row.amount),
+        key=str(uuid.UUID(bytes=digest[:16], version=4)),
+        currency=row.currency,
+        earliest_send=datetime.fromtimestamp(min(known_times) - CLOCK_MARGIN_S, timezone.utc),
+    )
 
 
 class HeldTransfer:
@@ -102,19 +121,7 @@ class HeldTransfer:
         outbox.current().store(driver, item.kind, [item.name], encode(payload).decode(), delay_s)
 
     def as_argument(self, row: TransferRow) -> Transfer:
-        """Returns what the application's functions get. Every client must derive the same idempotency key."""
-        reference = names.reference_of(self._item.name, row.payment)
-        digest = hashlib.sha256(f"{row.key_number} {reference}".encode()).digest()
-        known_times = filter(None, [row.keyed_at, self.facts.coordinator.sendable_since, time.time()])
-        return Transfer(
-            reference=reference,
-            period=self.run.rpartition("/")[2],
-            payee=names.payee_of(self.key, row.currency),
-            amount=Decimal(row.amount),
-            key=str(uuid.UUID(bytes=digest[:16], version=4)),
-            currency=row.currency,
-            earliest_send=datetime.fromtimestamp(min(known_times) - CLOCK_MARGIN_S, timezone.utc),
-        )
+        return argument_of(self._item.name, row, self.facts.coordinator.sendable_since)
 
     def _require_usable(self, stored: StoredTransfer, row: TransferRow, options: SenderOptions) -> None:
         if row.fence > self._item.fence:

@@ -23,8 +23,7 @@ class ReleasePreparation:
     def prepare(self, transactions: Transactions, failures: EarlyFailureReporter) -> None:
         self._require_outbox(transactions, failures)
         self._create_tables(transactions)
-        if JobStore(self._label).read_or_create(transactions) is not None:
-            self._reopen_redone_periods(transactions)
+        JobStore(self._label).read_or_create(transactions)
 
     def _require_outbox(self, transactions: Transactions, failures: EarlyFailureReporter) -> None:
         """A copy of the database has a held outbox. It is refused here, before the coordinator hears of it."""
@@ -54,11 +53,11 @@ class ReleasePreparation:
         if refusals:
             raise LeaseError("; ".join(map(str, refusals))) from refusals[0].__cause__
 
-    def _reopen_redone_periods(self, transactions: Transactions) -> None:
+    def reopen_redone_periods(self, transactions: Transactions, only: str | None = None) -> None:
         """Makes a released period owed again if the sealed job has finished it anew."""
         with transactions.on_driver() as driver:
-            released = job_table.read_finished_periods(driver, self._label)
-            sealed = job_table.read_finished_periods(driver, self._sealed_job)
+            released = job_table.read_finished_periods(driver, self._label, only)
+            sealed = job_table.read_finished_periods(driver, self._sealed_job, only)
         for period in released.keys() & sealed.keys():
             if digest_of_finished(sealed[period]) in digests_in(released[period].basis):
                 continue

@@ -12,7 +12,7 @@ from .._item import Item, is_undone
 from .._job.transactions import OpenTransaction, Transactions
 from .._link.kafka import log
 from .._wire import Json, fields, reason_of
-from . import paid_marks, transfer_decision
+from . import hold_rechecks, paid_marks, transfer_decision
 from .held_transfer import HeldTransfer, PayeeChanged, SenderOptions
 from .receipts import UnusableReceipt, receipt_of
 from .states import State
@@ -22,7 +22,6 @@ from .transfer_step import ENQUEUE_AGAIN, Answer, Call, End, Function, Step
 
 # The delay before the next attempt doubles each time, from the first value up to the second.
 FAILURE_FIRST_S, FAILURE_MAX_S = 1, 300
-HOLD_FIRST_S, HOLD_MAX_S = 4, 900
 _REASONS = {
     State.REFUSED: messages.TRANSFER_REFUSED(),
     State.RETURNED: messages.TRANSFER_RETURNED(),
@@ -95,7 +94,10 @@ class TransferAttempt:
         self._write(driver, step.row)
         if isinstance(step, End) and step.state is State.HELD:
             # The item ends and a new one follows, so that a held transfer takes none of the forwarder's open rows.
-            self._held.enqueue_again(driver, delay_s=_delay_s(step.row, HOLD_FIRST_S, HOLD_MAX_S), is_held=True)
+            delay_s = hold_rechecks.delay_s(step.row.failures, is_rechecked=self._options.on_hold is not None)
+            self._held.enqueue_again(driver, delay_s=delay_s, is_held=True)
+            if self._options.on_hold:
+                self._options.on_hold()
 
     def _commit_row(self, step: Step) -> None:
         if isinstance(step, Call) and step.function.is_booking:
@@ -220,7 +222,7 @@ class TransferAttempt:
         if end.state is State.SENT:
             return None if end.row else {"nothing_due": True}
         if end.state is State.WAITING and end.row:
-            put_off(self._item, _delay_s(end.row, FAILURE_FIRST_S, FAILURE_MAX_S), self._reason_to_wait)
+            put_off(self._item, _delay_s(end.row), self._reason_to_wait)
         reason = self._reason_of(end)
         write = log.info if end.state in (State.HELD, State.WAITING) else log.warning
         write("%s has ended: %s", self._item, reason)
@@ -257,9 +259,9 @@ def put_off(item: Item, delay_s: float, reason: str) -> NoReturn:
     item.later(delay_s, reason)
 
 
-def _delay_s(row: TransferRow, first_s: int, max_s: int) -> int:
+def _delay_s(row: TransferRow) -> int:
     doublings = min(row.failures - 1, 30)
-    return int(min(first_s * 2**doublings, max_s))
+    return int(min(FAILURE_FIRST_S * 2**doublings, FAILURE_MAX_S))
 
 
 def _detail_of(cause: Exception | str) -> str:

@@ -25,12 +25,13 @@ def pattern_of(job: str) -> str:
     return re.sub("[!%_]", r"!\g<0>", key_of(job)) + "/%"
 
 
-def read_finished_periods(driver: Any, job: str) -> dict[str, JobRow]:
+def read_finished_periods(driver: Any, job: str, only: str | None = None) -> dict[str, JobRow]:
     """Returns the rows by the periods' names. Each has only its state, its basis and its fence."""
-    query = f"SELECT run, basis, fence FROM {name()} WHERE part = '' AND state = 'finished' AND {OF_JOB}"
+    condition, value = ("run = %s", key_of(f"{job}/{only}")) if only else (OF_JOB, pattern_of(job))
+    query = f"SELECT run, basis, fence FROM {name()} WHERE part = '' AND state = 'finished' AND {condition}"
     return {
         run.removeprefix(f"{key_of(job)}/"): JobRow(state=PeriodState.FINISHED, basis=basis, fence=fence)
-        for run, basis, fence in sql.texts(driver, query, pattern_of(job))
+        for run, basis, fence in sql.texts(driver, query, value)
     }
 
 

@@ -429,15 +429,21 @@ public final class JobCall {
         };
         client.stopping.enter();
         try {
+            Runnable reopenPeriods = null;
             if (release != null) {
-                new ReleasePreparation(release).run(failures);
+                var preparation = new ReleasePreparation(release);
+                preparation.run(failures);
+                reopenPeriods = preparation::reopenRedonePeriods;
+                if (calendar == null) {
+                    preparation.reopenIfRedone(period);
+                }
             }
             if (calendar == null) {
                 return nameCheck.confirm(settler.settle(new PeriodSpan(period, null, null), coordinator));
             }
             Supplier<Instant> clock = () -> client.backend.now(client.clock);
             var call = new CalendarCall(store, calendar.terms(after), sealed != null, clock, coordinator);
-            return nameCheck.confirm(call.execute(settler, watches()));
+            return nameCheck.confirm(call.execute(settler, watches(), reopenPeriods));
         } catch (Exception error) {
             failures.report(store, error);
             throw error;

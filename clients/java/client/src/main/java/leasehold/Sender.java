@@ -6,12 +6,14 @@ import java.time.Instant;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import javax.sql.DataSource;
 import leasehold.annotation.Nullable;
 import leasehold.internal.job.Application;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.HoldRechecks;
 import leasehold.internal.money.SenderOptions;
 import leasehold.internal.money.TransferAttempt;
 import leasehold.internal.money.TransferNames;
@@ -141,6 +143,23 @@ public final class Sender implements Handler<Item, Exception> {
         JobStore sealedPeriod = storeOf(item.client, name);
         item.transferReport = null;
         end(item, new TransferAttempt(item, sealedPeriod, item.client.backend.transferTables(), options).run());
+    }
+
+    /** Starts a worker with this Sender, which also rechecks its holds. A test kit has no rows to postpone. */
+    Worker startWorker(Leasehold client, String kind, Function<Sender, Worker> start) {
+        if (options.hold == SenderOptions.NO_HOLD || client.backend.isInProcess()) {
+            return start.apply(this);
+        }
+        var rechecks = new HoldRechecks(kind, options, client.backend.transferTables(), name -> storeOf(client, name));
+        DataSource database = options.database != null ? options.database : client.database;
+        try {
+            rechecks.noteHold(JobCall.storeOf(client, client.application, database, kind, "holds"));
+        } catch (IllegalStateException noDefault) {
+            Link.LOG.debug("the first hold of each job will show {} its database", kind, noDefault);
+        }
+        Worker worker = start.apply(new Sender(options, next -> next.rechecks = rechecks));
+        worker.runBeside(rechecks);
+        return worker;
     }
 
     private JobStore storeOf(Leasehold client, TransferNames.Name name) {

@@ -21,6 +21,7 @@ import leasehold.internal.link.Demand;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Lookahead;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.HoldRechecks;
 import leasehold.internal.text.Messages;
 
 /** A pool worker: hands granted items to daemon threads and reports how they ended, until it is closed. */
@@ -50,6 +51,7 @@ public final class Worker implements AutoCloseable {
     private long activeAt = Link.now();
     private long reportedAt = Link.now();
     private boolean isDraining;
+    private volatile Runnable onDrain = () -> { };
 
     Worker(WorkerBuilder options, boolean looksAhead, Handler<Item, ?> handler) {
         this.handler = handler;
@@ -77,6 +79,11 @@ public final class Worker implements AutoCloseable {
             link.tell(kind, "report", "deleter",
                     deleter.hasQuarantine() ? data : data.put("reason", Messages.NO_QUARANTINE.of(kind)));
         }
+    }
+
+    void runBeside(HoldRechecks rechecks) {
+        onDrain = rechecks::stop;
+        rechecks.start(link);
     }
 
     public String holder() {
@@ -120,6 +127,7 @@ public final class Worker implements AutoCloseable {
         link.monitor.run(() -> {
             if (!isDraining) {
                 isDraining = true;
+                onDrain.run();
                 demand.close();
                 inHand.forEach(this::giveBack);
             }

@@ -62,6 +62,13 @@ public final class WorkerBuilder {
     }
 
     public Worker start(Handler<Item, Exception> handler) {
+        if (handler instanceof Sender sender) {
+            return sender.startWorker(client, kind, this::startItems);
+        }
+        return startItems(handler);
+    }
+
+    private Worker startItems(Handler<Item, Exception> handler) {
         return new Worker(this, handler instanceof Sender && !hasPrefetch, item -> {
             if (item.isBundle()) {
                 new Batch(item).handle(batch -> batch.handleEach(handler));

@@ -117,6 +117,11 @@ final class MemoryTable extends JobTable {
     }
 
     @Override
+    public boolean isOpenToOperators(Connection connection) {
+        return false;
+    }
+
+    @Override
     public Set<String> findLeftovers(Connection connection, String prefix) {
         return Set.of();
     }

@@ -55,6 +55,7 @@ import leasehold.internal.link.Epochs;
 import leasehold.internal.link.Lookahead;
 import leasehold.internal.link.Pass;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.HoldRechecks;
 import leasehold.spring.SpringTransactions;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -172,6 +173,12 @@ class RulesTest {
         return each("offsets", 6, row -> assertEquals(row.get(5).equals("yes"),
                 Epochs.hasSkipped(Long.parseLong(row.get(0)), Long.parseLong(row.get(1)), row.get(2).equals("mark"),
                         Long.parseLong(row.get(3)), Long.parseLong(row.get(4)))));
+    }
+
+    @TestFactory
+    Stream<DynamicTest> holds() {
+        return each("holds", 3, row -> assertEquals(Long.parseLong(row.get(2)),
+                HoldRechecks.delayAfter(Integer.parseInt(row.get(0)), row.get(1).equals("yes")).toSeconds()));
     }
 
     @TestFactory

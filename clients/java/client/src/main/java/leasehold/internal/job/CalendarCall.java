@@ -50,7 +50,7 @@ public final class CalendarCall implements Reporter {
     private final Calendar calendar;
     private final Supplier<Instant> clock;
     private final Reporter coordinator;
-    /** This has a row for each recorded period, by name. Only the states of these rows have a meaning. */
+    /** The states of the recorded periods, by name. While the {@link SettledMark} holds, it has the recent ones. */
     private final Map<String, JobRow> recorded = new TreeMap<>();
     /** A sealed job and a following job store their terms, for a release that names no calendar. */
     private final boolean storesTerms;
@@ -69,15 +69,40 @@ public final class CalendarCall implements Reporter {
         calendar = terms.calendar;
     }
 
-    public <E extends Exception> JobOutcome execute(Settler<E> settler, LateChangeCheck.Watches watches) throws E {
+    /** Only a release has {@code reopenPeriods}, its step before it reads what it owes. */
+    public <E extends Exception> JobOutcome execute(Settler<E> settler, LateChangeCheck.Watches watches,
+            Runnable reopenPeriods) throws E {
         calendar.requireNear(clock.get());
-        readRecord();
+        readJobRow();
+        var mark = new SettledMark(store, reopenPeriods == null ? null : terms.after, calendar, clock.get());
+        if (mark.holds()) {
+            mark.recentPeriods.forEach(name -> recorded.put(name, JobRow.of(0, 0, RowState.Period.FINISHED)));
+            storeTerms();
+            announceNext();
+            checkLateChanges(watches);
+            return JobOutcome.ALREADY_FINISHED;
+        }
+        if (reopenPeriods != null) {
+            reopenPeriods.run();
+        }
+        recorded.putAll(store.query(connection -> store.table().readStates(connection, prefix())));
         refuseLeftover();
         refuseOtherNames();
         acceptCalendar();
+        storeTerms();
+        if (findOwed().isEmpty() && mark.write(recorded)) {
+            readJobRow();
+        }
+        return settleOwed(settler, watches);
+    }
+
+    private void storeTerms() {
         if (storesTerms) {
             jobRow.storeTerms(terms);
         }
+    }
+
+    private <E extends Exception> JobOutcome settleOwed(Settler<E> settler, LateChangeCheck.Watches watches) throws E {
         List<PeriodSpan> finishedBefore = findFinished();
         boolean hasFinishedAny = false;
         for (List<PeriodSpan> owed = findOwed(); !owed.isEmpty(); owed = findOwed()) {
@@ -113,10 +138,9 @@ public final class CalendarCall implements Reporter {
         justCompared = period;
     }
 
-    private void readRecord() {
+    private void readJobRow() {
         Map<String, JobRow> ownRows = store.readOrCreate();
         jobRow = new CalendarRow(store, ownRows == null ? null : ownRows.get(JobStore.PERIOD));
-        recorded.putAll(store.query(connection -> store.table().readStates(connection, prefix())));
     }
 
     /** A period that an operator has closed counts as already finished. */

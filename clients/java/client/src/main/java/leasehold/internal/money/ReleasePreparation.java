@@ -31,9 +31,7 @@ public final class ReleasePreparation {
     public void run(EarlyFailureReporter failures) {
         requireOutbox(failures);
         createTables();
-        if (store.readOrCreate() != null) {
-            reopenRedonePeriods();
-        }
+        store.readOrCreate();
     }
 
     /** Throws in a copy of the database, whose outbox is held. The coordinator must not hear from such a copy. */
@@ -77,7 +75,7 @@ public final class ReleasePreparation {
     }
 
     /** Makes a released period owed again if the sealed job has finished it anew. */
-    private void reopenRedonePeriods() {
+    public void reopenRedonePeriods() {
         Map<String, JobRow> released = new LinkedHashMap<>();
         Map<String, JobRow> sealed = new LinkedHashMap<>();
         store.transactUnleased(connection -> {
@@ -89,6 +87,19 @@ public final class ReleasePreparation {
                 reopen(store.ofPeriod(period), row.fence());
             }
         });
+    }
+
+    /** Does the same for one period. */
+    public void reopenIfRedone(String period) {
+        JobRow released = store.ofPeriod(period).readPeriod();
+        JobRow sealed = release.sealedJob().ofPeriod(period).readPeriod();
+        if (isFinished(released) && isFinished(sealed) && !Release.isBasedOn(released, sealed)) {
+            reopen(store.ofPeriod(period), released.fence());
+        }
+    }
+
+    private static boolean isFinished(JobRow row) {
+        return row != null && row.is(RowState.Period.FINISHED);
     }
 
     /** Leaves the period alone if earlier code has sent it, or if another host has reopened it meanwhile. */

@@ -6,10 +6,14 @@ import leasehold.Sender;
 
 /** What the application has declared in a {@link Sender}, which changes only a copy that it has not yet published. */
 public final class SenderOptions implements Cloneable {
+    public static final Sender.Hold NO_HOLD = (connection, transfer) -> null;
+
     public Sender.BankCall send;
     /** The lookup is null if the bank has none. */
     public Sender.DatedLookup find;
-    public Sender.Hold hold = (connection, transfer) -> null;
+    public Sender.Hold hold = NO_HOLD;
+    /** This is null unless the worker rechecks holds by itself. */
+    public HoldRechecks rechecks;
     public Sender.Recorder recorder = (connection, transfer, receipt) -> { };
     public Sender.ReturnRecorder returned = (connection, transfer, reason) -> { };
     /** The bank remembers a key for this many seconds. It is 0 if that is unknown. */

@@ -34,8 +34,6 @@ import leasehold.internal.text.Messages;
 /** One attempt at a transfer: it reads the facts, and carries out the steps that {@link TransferDecision} gives. */
 public final class TransferAttempt {
     private static final long DELAY_MAX_S = 300;
-    private static final long HOLD_FIRST_S = 2;
-    private static final long HOLD_MAX_S = 900;
     private static final long DATABASE_DELAY_S = 10;
     /** A lookup goes back this much further, because the bank's clock may be behind ours. */
     private static final long CLOCK_MARGIN_S = 300;
@@ -241,8 +239,11 @@ public final class TransferAttempt {
         }
         if (next.end() == TransferState.HELD) {
             // The item ends and is enqueued anew, so that it takes no place among the forwarder's open rows.
-            Duration delay = Duration.ofSeconds(backoff(HOLD_FIRST_S, stored.failures(), HOLD_MAX_S));
+            Duration delay = HoldRechecks.delayAfter(stored.failures(), options.rechecks != null);
             outbox.store(connection, item.kind(), List.of(item.name()), nextPayload().put("held", true), delay);
+            if (options.rechecks != null) {
+                options.rechecks.noteHold(sealedPeriod);
+            }
         }
     }
 
@@ -371,13 +372,17 @@ public final class TransferAttempt {
         return next;
     }
 
-    /** Returns the present payment as the application's functions see it. */
     private Transfer transfer() {
-        TransferRow row = step.row();
-        String reference = TransferNames.referenceOf(item.name(), row.payment());
-        String payee = TransferNames.payeeOf(key, row.currency());
+        return argumentOf(item.name(), step.row());
+    }
+
+    /** Returns the present payment as the application's functions see it. */
+    static Transfer argumentOf(String itemName, TransferRow row) {
+        var name = TransferNames.Name.parse(itemName);
+        String reference = TransferNames.referenceOf(itemName, row.payment());
+        String payee = TransferNames.payeeOf(name.key(), row.currency());
         String idempotencyKey = TransferNames.idempotencyKeyOf(reference, row.keyNumber());
-        return new Transfer(reference, sealedPeriod.periodName(), payee, new BigDecimal(row.amount()), idempotencyKey);
+        return new Transfer(reference, name.period(), payee, new BigDecimal(row.amount()), idempotencyKey);
     }
 
     private void write(Connection connection, TransferRow next) throws SQLException {
@@ -391,7 +396,7 @@ public final class TransferAttempt {
     }
 
     /** Doubles the first delay that many times, up to a limit. */
-    private static long backoff(long first, int times, long most) {
+    static long backoff(long first, int times, long most) {
         return Math.min(first << Math.max(0, Math.min(times, 30)), most);
     }
 

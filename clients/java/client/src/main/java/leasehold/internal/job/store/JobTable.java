@@ -136,6 +136,11 @@ public class JobTable {
         return withoutPrefix(prefix, rowsOf(Dialect.query(connection, query, patternOf(prefix)))).keySet();
     }
 
+    /** Tells whether leasectl can open this table. Otherwise a period is started over without it. */
+    public boolean isOpenToOperators(Connection connection) throws SQLException {
+        return Dialect.of(connection) != Dialect.OTHER;
+    }
+
     /** Returns the {@link DatabaseIdentity} of the table's database, or null. */
     public String findPlace(Connection connection) throws SQLException {
         return DatabaseIdentity.of(connection);
