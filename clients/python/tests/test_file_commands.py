@@ -150,12 +150,14 @@ def test_erasure__names_soft_deleted_versions_without_failing(site):
     site.use_store(VersionedStore(site.root, [("a", "soft-deleted")]))
     finding = site.erase("a")
     assert finding.type == "erased" and "remain: a (version soft-deleted)" in finding.detail
+    assert site.fate("~erased/a") == ("deleted", finding.detail)
 
 
 def test_erasure__says_that_a_store_lists_no_versions(site):
     site.use_store(PlainStore(site.root))
     site.put("a")
     assert "does not list them: it has no method stored_versions" in site.erase("a").detail and site.files() == []
+    assert all("old versions remain" in site.fate(key)[1] for key in ("a", "~erased/a"))
 
 
 def test_erasure__names_what_remains_rather_than_its_failed_hook(site):

@@ -22,6 +22,7 @@ SPELLINGS = [
 # These are other files in most stores, so each gets a content of its own.
 TWINS = [str.swapcase, lambda name: unicodedata.normalize("NFD", name), quote, "{} ".format]
 EVENTS = ["share", "share", "respell", "replace", "drop", "drop", "roll back", "rename", "use by SQL", "library"]
+EVENTS += ["rewrite", "make private"]
 BETWEEN = ["week", "report", "restore", "purge"]
 
 
@@ -43,6 +44,8 @@ class Search:
         self.site, self.chance = site, random.Random(seed)
         self.experiments = [Experiment(number, self.chance) for number in range(count)]
         self.contents, self.seen = {}, Counter()
+        self.rewritten = {}
+        """For each text that a rewrite has stored, the file's name."""
 
     def run(self, rounds):
         self._fill()
@@ -108,6 +111,10 @@ class Search:
             if site.call("read", rows[row]):
                 experiment.only_copies[row] = rows[row]
             self._set(experiment, row, new_name)
+        elif event == "rewrite":
+            self._rewrite(experiment, rows[row], f"rewritten as {new_name}")
+        elif event == "make private":
+            self._make_private(experiment, row)
         elif event == "library":
             site.call("library", rows[row])
         else:
@@ -115,6 +122,37 @@ class Search:
             if event == "drop":
                 del rows[row]
         experiment.history.append((event, dict(rows)))
+
+    def _is_plain_file(self, name):
+        """Whether the name opens a file, and is neither a link nor an unusual spelling."""
+        text = self.site.call("read", name)
+        return text and name in (text, self.rewritten.get(text))
+
+    def _rewrite(self, experiment, name, text):
+        """Other code deletes the file and saves it again. Every name that opened the old text opens the new one."""
+        if self._is_plain_file(name):
+            old_text = self.contents[name]
+            self.site.call("rewrite", name, text)
+            assert self.site.call("read", name) == text, experiment.history
+            self.contents |= {other: text for other in self.contents if self.contents[other] == old_text}
+            self.rewritten[text] = name
+            self.seen["rewritten"] += 1
+
+    def _make_private(self, experiment, row):
+        """Other code moves the row's file to another storage. Only Django's setting promises anything about that."""
+        name = experiment.rows[row]
+        if not self._is_plain_file(name) or not self.site.call("make private", row):
+            return
+        del experiment.rows[row]
+        text = self.contents[name]
+        users = [other for other in experiment.rows.values() if self.contents.get(other) == text]
+        if users:
+            assert self.site.call("read", name) == text, experiment.history
+        elif not (experiment.rows or experiment.only_copies):
+            assert self.site.call("read", name) is None, f"{name} is still public after {experiment.history}"
+        if not self.site.call("read", name):
+            assert text not in map(self.contents.get, experiment.only_copies.values()), experiment.history
+            experiment.names = [other for other in experiment.names if self.contents[other] != text]
 
     def _needed(self):
         for experiment in self.experiments:

@@ -99,6 +99,13 @@ class Histories {
             case "insert" -> beans.getBean(JdbcTemplate.class)
                     .update("INSERT INTO document VALUES (?, ?)", Long.valueOf(words[1]), words[2]);
             case "library" -> beans.getBean(FileKind.class).enqueue(words[1]);
+            case "rewrite" -> {
+                beans.getBean(FileKind.class).enqueue(words[1]);
+                return put(words[1], words[2]);
+            }
+            case "make private" -> {
+                return false;
+            }
             case "report" -> deleter.report(client, FILES, words[1].isEmpty() ? null : "", Duration.ZERO, lines::add,
                     progress -> { });
             case "restore" -> lines.addAll(deleter.restore(client, FILES, List.of()));

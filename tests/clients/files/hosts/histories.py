@@ -8,8 +8,9 @@ import django
 from django.conf import settings
 from django.core.exceptions import SuspiciousOperation
 from django.core.files.base import ContentFile
-from django.core.files.storage import default_storage
-from django.db import connection, models, transaction
+from django.core.files.storage import InMemoryStorage, default_storage
+from django.core.signals import request_finished
+from django.db import close_old_connections, connection, models, transaction
 
 import leasehold.django
 
@@ -55,6 +56,21 @@ def insert(row, name):
     connection.cursor().execute("INSERT INTO document VALUES (%s, %s)", [int(row), name])
 
 
+def rewrite(name, text):
+    default_storage.delete(name)
+    default_storage.save(name, ContentFile(text.encode()))
+
+
+def make_private(row):
+    document = Document.objects.get(id=row)
+    with document.file.open() as file:
+        InMemoryStorage().save("copy", ContentFile(file.read()))
+    default_storage.delete(document.file.name)
+    document.file = ""
+    document.save()
+    return True
+
+
 def report(queue):
     return [line[:2] for line in leasehold.django.deleter().report("files", queue="" if queue else None, delay=0)]
 
@@ -69,6 +85,8 @@ CALLS = {
     "drop": drop,
     "roll back": lambda row: drop(row, rolls_back=True),
     "library": default_storage.delete,
+    "rewrite": rewrite,
+    "make private": make_private,
     "report": report,
     "restore": lambda: leasehold.django.deleter().restore("files"),
     "work": lambda: workers.append(client.worker("files", leasehold.django.deleter())),
@@ -77,5 +95,7 @@ CALLS = {
 }
 if not os.environ["STORE"]:
     default_storage.bucket.create()
+request_finished.disconnect(close_old_connections)
 for verb, *words in map(json.loads, sys.stdin):
     print("answer", json.dumps(CALLS[verb](*words)), flush=True)
+    request_finished.send(None)

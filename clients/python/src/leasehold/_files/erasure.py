@@ -47,7 +47,8 @@ class Erasure:
             return self._finding("failed", detail)
         if self._remaining:
             detail += "; " + messages.COPIES_REMAIN(", ".join(self._remaining))
-            self._record("deleted", detail)
+        if self._remaining or self._soft_deleted or self._listing_error:
+            self._record("deleted", self._with_caveats(detail))
         return self._finish(detail, after)
 
     def _finish(self, detail: str, after: Callable[[str], object]) -> Finding:
@@ -123,11 +124,14 @@ class Erasure:
             outbox.current().remember(connection, self._context.kind, keys, fate, text[:_REASON_MAX])
 
     def _finding(self, outcome: str, detail: str) -> Finding:
+        return Finding(outcome, self._name, None, self._with_caveats(detail))
+
+    def _with_caveats(self, detail: str) -> str:
         if self._soft_deleted:
             detail += f"; {messages.COPIES_REMAIN(', '.join(self._soft_deleted))}"
         if self._listing_error:
             detail = messages.VERSIONS_UNCHECKED(detail, self._listing_error)
-        return Finding(outcome, self._name, None, detail)
+        return detail
 
 
 def _record_key(key: str) -> str:

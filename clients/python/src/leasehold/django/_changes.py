@@ -20,7 +20,7 @@ from .._errors import TooLate
 from .._frameworks import hooks
 from .._link.kafka import log
 from .._wire import NAME_BYTES
-from . import _files
+from . import _files, _recent
 from ._names import Names
 
 Rows = dict[Any, tuple[str | None, ...]]
@@ -66,6 +66,8 @@ class Changes:
         needed = self._needed_keys(keys_of)
         added = {key for key, _ in needed}
         delays = {key: delay for key, delay in self._dropped_keys(keys_of).items() if key not in added}
+        if _files.intercepts():
+            _recent.current().note_dropped(set(delays))
         already_sent = _reference(db, added, dropped=set(delays), is_fixture=is_fixture)
         deletions = _files.outbox_of(alias)
         for delay in sorted(set(delays.values())):

@@ -19,7 +19,7 @@ from django.db.models.fields.files import FieldFile, ImageFieldFile
 
 from .. import _messages as messages
 from .._reason import Reason
-from . import _direct, _files
+from . import _files
 from ._deleting import file_deleted
 
 TESTED = ((4, 1), (4, 2), (5, 0), (5, 1), (5, 2), (6, 0), (6, 1))
@@ -80,7 +80,7 @@ def _of_a_field(field: Any) -> Iterator[_Finding]:
     is_picked = field.has_default() and callable(field.default)
     if is_picked and (level := _level_of("LEASEHOLD_FILES_KEEP", field.get_default)):
         yield _Finding("W005", field, messages.DEFAULT_NOT_KEPT(), "List them in LEASEHOLD_FILES_KEEP.", level)
-    deletion_hooks = () if _direct.intercepts() else _run_at_a_deletion(field.model)
+    deletion_hooks = () if _files.intercepts() else _run_at_a_deletion(field.model)
     for function in filter(_calls_a_storage, deletion_hooks):
         if level := _level_of("LEASEHOLD_FILES_ROUTE", lambda: field.generate_filename(field.model(), "a.png")):
             text = messages.DELETES_AT_ONCE(f"{function.__module__}.{function.__qualname__}")

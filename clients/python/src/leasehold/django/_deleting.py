@@ -5,16 +5,15 @@ from typing import Any
 
 from django.conf import settings
 from django.core.exceptions import SuspiciousFileOperation
-from django.db import DEFAULT_DB_ALIAS, connections, router
+from django.db import DEFAULT_DB_ALIAS, connections, models, router
 from django.db.backends.utils import split_identifier
 from django.dispatch import Signal
 
 from .._deleter import Deleter
 from .._files.columns import Column, Columns, Use
-from .._files.scope import Scope
 from .._files.spool import pages
 from .._files.store import Store
-from . import _direct, _files, _static
+from . import _files, _static, _unwatched
 from ._names import Names
 from ._storages import Archived, Storages, by_storage, locate
 
@@ -39,12 +38,12 @@ def deleter(database: str = DEFAULT_DB_ALIAS) -> Deleter:
 
 def _announce(key: str) -> None:
     storage, name = locate(key)
-    token = _direct.announced.set(name)
+    token = _unwatched.announced.set(name)
     try:
         for member in _files.members_of(storage):
             file_deleted.send(None, storage=member, name=name)
     finally:
-        _direct.announced.reset(token)
+        _unwatched.announced.reset(token)
 
 
 class _ModelColumns(Columns):
@@ -75,9 +74,14 @@ class _ModelColumns(Columns):
             found = super()._named_in_columns(db, list(keys_by_name))
             for field, alias in fields:
                 names = _files.names_in(_files.storage_in(field), storage, keys_by_name)
-                found |= {names[name]: why for name, why in _referenced(field, alias, list(names), self._scope).items()}
+                found |= {names[name]: why for name, why in self._referenced(field, alias, list(names)).items()}
             used |= {key: found[name] for name, key in keys_by_name.items() if name in found}
         return used
+
+    def _referenced(self, field: Any, alias: str, names: list[str]) -> dict[str, str]:
+        """Compares exactly, because the column's collation may ignore case, accents and trailing spaces."""
+        found = _column_of(field)._find(connections[alias], names, self._scope)
+        return {name: found[name] for name in names if name in found}
 
     def _uses(self, db: Any) -> Iterator[Use]:
         """A declared column does not tell its storage, so with several its names are only possible keys of each."""
@@ -152,6 +156,23 @@ class _ModelColumns(Columns):
         return is_static
 
 
+class OtherUsers(_ModelColumns):
+    """The worker's check, without the rows for whose field `is_exempt` is true."""
+
+    def __init__(self, is_exempt: Callable[[Any, Any], bool]) -> None:
+        super().__init__()
+        self._is_exempt = is_exempt
+
+    def _referenced(self, field: Any, alias: str, names: list[str]) -> dict[str, str]:
+        found = super()._referenced(field, alias, names)
+        return {name: reason for name, reason in found.items() if not self._are_exempt(field, alias, name)}
+
+    def _are_exempt(self, field: Any, alias: str, name: str) -> bool:
+        """If the ORM sees no row, another tenant has the name."""
+        rows = models.QuerySet(field.model, using=alias).filter(**{field.name: name})[:_VALUES_PER_PAGE]
+        return 0 < len(rows) < _VALUES_PER_PAGE and all(self._is_exempt(field, row) for row in rows)
+
+
 def _defaults_in(storage: Any, field: Any) -> Iterable[str]:
     """Returns the names that the field's default files have in this storage."""
     own_storage = _files.storage_in(field)
@@ -218,9 +239,3 @@ def _fields_with_databases(own: str) -> list[tuple[Any, str]]:
         return model._meta.db_table in tables[alias] or "." in model._meta.db_table
 
     return [(field, alias) for field in _files.all_fields() for alias in connections if has_table(alias, field.model)]
-
-
-def _referenced(field: Any, alias: str, names: list[str], scope: Scope) -> dict[str, str]:
-    """Compares exactly, because the column's collation may ignore case, accents and trailing spaces."""
-    found = _column_of(field)._find(connections[alias], names, scope)
-    return {name: found[name] for name in names if name in found}

@@ -1,13 +1,12 @@
 """Notices that other code calls storage.delete() for a registered field's file, and can queue the file instead."""
 
-import contextlib
-import contextvars
 import functools
 import logging
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
 
 from django.conf import settings
+from django.core.files import File
 from django.db import DatabaseError, connections, router, transaction
 
 from .. import _messages as messages
@@ -16,13 +15,13 @@ from .._files.catalog import TableColumn
 from .._files.column_reader import ColumnReader
 from .._frameworks import hooks
 from .._link.kafka import log
-from . import _changes, _files
+from .._outbox import is_key
+from . import _changes, _files, _moves, _recent, _rewrites
+from ._files import intercepts
 from ._names import Names
+from ._unwatched import announced, directly, is_direct
 from ._uploads import drop, is_in_test_without_kit, off_the_loop
 
-_is_direct = contextvars.ContextVar("leasehold_deletes_directly", default=False)
-announced = contextvars.ContextVar("leasehold_announced", default="")
-"""The name that the worker has just deleted. A receiver of its signal may delete it again, with its thumbnails."""
 _told: set[int] = set()
 """The levels at which this process has logged such a deletion."""
 
@@ -40,26 +39,12 @@ def watch_deletions() -> None:
                 _wrap(storage_class)
 
 
-@contextlib.contextmanager
-def directly() -> Iterator[None]:
-    """Within this block, storage.delete() really deletes."""
-    token = _is_direct.set(True)
-    try:
-        yield
-    finally:
-        _is_direct.reset(token)
-
-
-def intercepts() -> bool:
-    return bool(getattr(settings, "LEASEHOLD_FILES_INTERCEPT", False))
-
-
 @functools.cache
 def _wrap(storage_class: type) -> None:
     """A storage that overwrites may delete the old file to make room."""
     wrappers: dict[str, Callable[..., Any]] = {
         "delete": _delete,
-        "save": _call_directly,
+        "save": _save,
         "get_available_name": _call_directly,
     }
     hooks.wrap(storage_class, **{name: wrapper for name, wrapper in wrappers.items() if name in vars(storage_class)})
@@ -70,19 +55,50 @@ def _call_directly(original: Callable[..., Any], /, *arguments: Any, **options: 
         return original(*arguments, **options)
 
 
+def _save(original: Callable[..., Any], storage: Any, /, *arguments: Any, **options: Any) -> Any:
+    save = functools.partial(_call_directly, original, storage, *arguments, **options)
+    if is_direct.get() or not intercepts():
+        return save()
+    call = dict(zip(("name", "content"), arguments, strict=False)) | options
+    name = call.get("name") or getattr(call.get("content"), "name", "")
+    recent = _recent.current()
+    deletion = recent.find(storage, str(name))
+    if deletion and off_the_loop(lambda: _rewrites.is_allowed(deletion)):
+        saved = off_the_loop(lambda: _rewrites.rewrite(deletion, save))
+        recent.forget(deletion)
+        return saved
+    size = _size_of(call.get("content"))
+    saved = save()
+    if size is not None:
+        copy = _recent.Save(storage, saved, size)
+        recent.saves.append(copy)
+        if latest := next(reversed(recent.deletions.values()), None):
+            off_the_loop(lambda: _moves.notice(recent, latest, [copy]))
+    return saved
+
+
+def _size_of(content: Any) -> int | None:
+    """Returns None for a stream that does not know its length."""
+    try:
+        return int(File(content).size)
+    except (AttributeError, OSError, TypeError, ValueError):
+        return None
+
+
 def _delete(original: Callable[..., Any], storage: Any, /, *arguments: Any, **options: Any) -> Any:
     name = arguments[0] if arguments else options.get("name")
-    if name and name != announced.get() and not _is_direct.get() and _intercept(storage, str(name)):
+    if name and name != announced.get() and not is_direct.get() and _intercept(storage, str(name)):
         return None
     return _call_directly(original, storage, *arguments, **options)
 
 
 def _intercept(storage: Any, name: str) -> bool:
     """Queues or reports the deletion of a registered field's file. Returns whether the file must stay for now."""
+    recent = _recent.current()
     fields = [field for field in _files.delays if _uses(field, storage) and _files.has_outbox(_database_of(field))]
     fields.sort(key=_files.delays.__getitem__, reverse=True)
     if fields and _files.matcher("LEASEHOLD_FILES_ROUTE")(name):
-        off_the_loop(lambda: _queue(fields[0], name))
+        off_the_loop(lambda: _queue(recent, fields[0], storage, name))
         return True
     fields = [field for field in fields if not is_in_test_without_kit(_database_of(field))]
     if not fields or (logging.WARNING in _told and not intercepts()):
@@ -97,7 +113,7 @@ def _intercept(storage: Any, name: str) -> bool:
             log.warning("%s was not deleted, because the database cannot tell whether a row uses it: %r", name, error)
         return intercepts()
     if owner and intercepts():
-        off_the_loop(lambda: _queue(owner, name))
+        off_the_loop(lambda: _queue(recent, owner, storage, name))
         _tell_once(logging.INFO, messages.DELETION_INTERCEPTED(name))
         return True
     if owner:
@@ -124,9 +140,19 @@ def _owner_of(name: str, fields: list[Any]) -> Any:
     return None
 
 
-def _queue(field: Any, name: str) -> None:
-    if not _is_being_dropped(field, name):
-        drop(_database_of(field), field, name)
+def _queue(recent: _recent.Recent, field: Any, storage: Any, name: str) -> None:
+    alias = _database_of(field)
+    key = _key(field, name)
+    is_being_dropped = _is_being_dropped(field, name)
+    dropped_keys = recent.dropped_keys
+    is_dropped = is_being_dropped or (key in dropped_keys and _is_queued(field, name))
+    if not is_being_dropped:
+        drop(alias, field, name)
+        recent.dropped_keys = dropped_keys  # No row has dropped the key in this call.
+    if intercepts() and is_key(key) and _files.is_ready(alias):
+        deletion = _recent.Deletion(field, alias, storage, _canonical(field, name), key, is_dropped)
+        recent.add(deletion)
+        _moves.notice(recent, deletion, list(recent.saves))
 
 
 def _is_being_dropped(field: Any, name: str) -> bool:

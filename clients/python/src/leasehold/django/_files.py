@@ -214,6 +214,10 @@ def watched() -> dict[str, Any]:
     return {prefix_of(storage): storage for storage in map(storage_in, delays)}
 
 
+def intercepts() -> bool:
+    return bool(getattr(settings, "LEASEHOLD_FILES_INTERCEPT", False))
+
+
 def matcher(setting: str) -> Callable[[str], bool]:
     """Returns a test of whether a name matches one of the setting's patterns."""
     patterns = getattr(settings, setting, ())

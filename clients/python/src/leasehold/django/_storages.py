@@ -10,7 +10,7 @@ from django.core.files.storage import FileSystemStorage
 from .. import _messages as messages
 from .._errors import LeaseError
 from .._files.store import Listed, OnUnreadable, Spelling, Store
-from . import _direct, _files
+from . import _files, _unwatched
 from ._backends import store_of
 from ._names import Names
 
@@ -28,7 +28,7 @@ class Storages(Store):
 
     def delete(self, key: str) -> None:
         store, name = self._find(key)
-        with _direct.directly():
+        with _unwatched.directly():
             store.delete(name)
 
     def exists(self, key: str) -> bool:
@@ -38,7 +38,7 @@ class Storages(Store):
     def move(self, source: str, target: str) -> None:
         store, name = self._find(source)
         try:
-            with _direct.directly():
+            with _unwatched.directly():
                 store.move(name, locate(target)[1])
         except Exception as error:
             if _code_of(error) in _ARCHIVED_CODES:

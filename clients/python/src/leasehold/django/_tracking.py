@@ -18,7 +18,7 @@ from django.db.models.deletion import Collector
 from .._files.spool import pages
 from .._frameworks import hooks
 from .._outbox import check_delay
-from . import _changes, _direct, _files, _uploads
+from . import _changes, _direct, _files, _moves, _recent, _uploads
 from ._changes import Rows, changing
 
 Model = TypeVar("Model", bound=type)
@@ -87,6 +87,8 @@ def _install() -> None:
     hooks.wrap(Collector, delete=_delete)
     _changes.install()
     _uploads.install()
+    _recent.install()
+    _moves.install()
 
 
 def _tracked(fields: Iterable[Any], alias: str) -> list[Any]:

@@ -1,5 +1,6 @@
 """The calls that reach a storage: an upload's name, and FieldFile.delete()."""
 
+import functools
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
@@ -13,7 +14,7 @@ from .. import _async, _backend
 from .._db import outbox
 from .._frameworks import hooks
 from .._link.kafka import log
-from . import _files
+from . import _files, _recent, _rewrites
 from ._changes import changing
 from ._names import Names
 
@@ -74,6 +75,11 @@ def _generate_filename(original: Callable[..., str], field: Any, instance: Any, 
     storage = _files.storage_in(field)
     if not _files.is_watched(storage):
         return name
+    recent = _recent.current()
+    for deletion in filter(None, (recent.find(member, name) for member in _files.members_of(storage))):
+        if off_the_loop(functools.partial(_rewrites.is_allowed, deletion, instance)):
+            return name
+        deletion.is_dropped = True
     own = [router.db_for_write(type(instance), instance=instance)] if field in _files.delays else []
     key = _files.key_of(_files.prefix_of(storage), Names(storage).canonical(name))
 

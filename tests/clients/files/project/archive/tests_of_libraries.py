@@ -1,18 +1,21 @@
 """Other code deletes a registered field's files, or a storage has rules of its own for names."""
 
+import itertools
 import os
 import shutil
+from pathlib import Path
 from unittest import mock
 
 from django.core.files.base import ContentFile
 from django.core.files.storage import FileSystemStorage, default_storage
+from django.core.signals import request_finished
 from django.db import IntegrityError, transaction
 from django.db.models import signals
 from django.test import TransactionTestCase, override_settings
 
 import leasehold.testing
-from archive.models import Document, Link, Scan
-from leasehold.django import _direct, deleter
+from archive.models import VAULT, Document, Link, Passport, Scan
+from leasehold.django import _direct, _recent, deleter
 
 
 def put(*names):
@@ -30,18 +33,21 @@ def forget_picture(name):
         FileSystemStorage().delete(file)
 
 
-class Libraries(TransactionTestCase):
+class WithKit(TransactionTestCase):
     databases = ("default", "other")
 
     def setUp(self):
         shutil.rmtree(os.environ["STORES"], ignore_errors=True)
         self.kit = self.enterContext(leasehold.testing.Kit())
         _direct._told.clear()
+        _recent.reset()
 
     def work(self):
         self.kit.work("files", handler := deleter(), batches=True)
         return handler.counts
 
+
+class Libraries(WithKit):
     def tidy_after_deletions(self):
         def tidy(instance, **_):
             forget_picture(instance.file.name)
@@ -102,3 +108,116 @@ class Libraries(TransactionTestCase):
         self.assertEqual({line.type for line in deleter().report("files")} - {"column", "unsearched"}, {"total"})
         Document.objects.create(file="inner/a", preview="b").delete()
         self.assertEqual(self.work(), {"kept": 2})
+
+
+def contents(storage=default_storage):
+    """The text of each file, with the quarantine's under "~"."""
+    root = Path(storage.location)
+    files = (path for path in root.rglob("*") if path.is_file())
+    return {"~" if ".quarantine" in path.parts else path.name: path.read_text() for path in files}
+
+
+def rewrite(name, text="new"):
+    default_storage.delete(name)
+    return default_storage.save(name, ContentFile(text))
+
+
+@override_settings(LEASEHOLD_FILES_INTERCEPT=True)
+class LibrariesThatRewrite(WithKit):
+    def setUp(self):
+        super().setUp()
+        put("a")
+        self.row = Document.objects.create(file="a")
+
+    def test_each_row_gets_the_new_content(self):
+        Document.objects.create(file="a")
+        self.assertEqual([rewrite("a", "second"), rewrite("a")], ["a", "a"])
+        self.work()
+        self.assertEqual(contents(), {"a": "new"})
+
+    @override_settings(LEASEHOLD_FILES_QUARANTINE=60)
+    def test_the_quarantine_has_the_old_content_until_its_purge(self):
+        rewrite("a")
+        self.assertEqual(contents(), {"a": "new", "~": "text"})
+        self.work()
+        self.assertEqual(contents(), {"a": "new"})
+
+    def test_a_rollback_or_a_failure_brings_the_old_content_back(self):
+        with transaction.atomic():
+            rewrite("a", "outer")
+            with transaction.atomic():
+                rewrite("a", "inner")
+                transaction.set_rollback(True)
+            self.assertEqual(contents()["a"], "outer")
+            transaction.set_rollback(True)
+        with mock.patch.object(ContentFile, "chunks", side_effect=OSError):
+            self.assertRaises(OSError, rewrite, "a")
+        self.assertEqual(contents(), {"a": "text"})
+
+    def test_an_upload_takes_the_name_only_from_its_own_row(self):
+        default_storage.delete("a")
+        self.row.file.save("a", ContentFile("new"), save=False)
+        other = Document.objects.create(file="a")
+        default_storage.delete("a")
+        other.file.save("a", ContentFile("other"))
+        self.assertEqual(contents(), {"a": "new", other.file.name: "other"})
+        self.assertNotEqual(other.file.name, "a")
+
+    def test_a_row_that_has_gone_does_not_change_a_shared_file(self):
+        Document.objects.create(file="a").delete()
+        rewrite("a")
+        Document.objects.create(file="a")
+        default_storage.delete("a")
+        self.row.delete()
+        default_storage.save("a", ContentFile("new"))
+        self.assertEqual(contents()["a"], "text")
+
+    def test_a_deletion_of_an_earlier_request_or_a_rollback_allows_no_rewrite(self):
+        default_storage.delete("a")
+        request_finished.send(None)
+        with transaction.atomic():
+            default_storage.delete("a")
+            transaction.set_rollback(True)
+        self.assertNotEqual(default_storage.save("a", ContentFile("new")), "a")
+
+
+def make_private(row, new_name, order=("copy", "delete", "save"), text="text"):
+    old_name = row.file.name
+    row.is_private, row.file = True, new_name
+    steps = {
+        "copy": lambda: VAULT.save(new_name, ContentFile(text)),
+        "delete": lambda: default_storage.delete(old_name),
+        "save": row.save,
+    }
+    for step in order:
+        steps[step]()
+
+
+def public_passport(name):
+    put(name)
+    return Passport.objects.create(file=name, is_private=False)
+
+
+@override_settings(LEASEHOLD_FILES_INTERCEPT=True)
+class LibrariesThatMove(WithKit):
+    def test_the_original_goes_at_once_in_each_order(self):
+        for number, order in enumerate(itertools.permutations(["copy", "delete", "save"])):
+            for old_name, new_name in (f"same{number}",) * 2, (f"old{number}", f"new{number}"):
+                _recent.reset()
+                make_private(public_passport(old_name), new_name, order)
+                self.assertEqual(stored(), [], order)
+        self.work()
+        self.assertEqual(len(contents(VAULT)), 12)
+
+    def test_the_original_stays_while_it_is_needed(self):
+        rows = {name: public_passport(name) for name in ("changed", "respelled", "rolled back", "shared")}
+        Passport.objects.create(file="shared", is_private=False)
+        Link.objects.create(file="./respelled")
+        make_private(rows["changed"], "changed", text="else")
+        _recent.reset()
+        make_private(rows["respelled"], "respelled")
+        make_private(rows["shared"], "shared")
+        with transaction.atomic():
+            make_private(rows["rolled back"], "other")
+            transaction.set_rollback(True)
+        self.assertEqual(stored(), list(rows))

@@ -58,7 +58,9 @@ public final class Erasure {
         }
         if (!remaining.isEmpty()) {
             detail += "; " + Messages.COPIES_REMAIN.of(String.join(", ", remaining));
-            recordFate("deleted", detail);
+        }
+        if (!remaining.isEmpty() || listingError != null) {
+            recordFate("deleted", withCaveat(detail));
         }
         return finish(detail, after);
     }
@@ -181,7 +183,10 @@ public final class Erasure {
     }
 
     private Finding finding(String outcome, String detail) {
-        String text = listingError == null ? detail : Messages.VERSIONS_UNCHECKED.of(detail, listingError.getMessage());
-        return new Finding(outcome, name, null, text);
+        return new Finding(outcome, name, null, withCaveat(detail));
+    }
+
+    private String withCaveat(String detail) {
+        return listingError == null ? detail : Messages.VERSIONS_UNCHECKED.of(detail, listingError.getMessage());
     }
 }

@@ -1,0 +1,144 @@
+"""Completes the move of a file to another storage, which may be meant to make the file private.
+
+The deletion of the original has only queued it. It goes as soon as a commit leaves it without a user.
+"""
+
+import contextlib
+import functools
+import hashlib
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from django.db import connections, models, transaction
+
+from .._files.alias_cache import AliasCache
+from .._files.aliases import Aliases
+from .._files.context import DeleterContext
+from .._files.quarantine import Quarantine
+from .._files.successors import find_need
+from .._frameworks import hooks
+from .._link.kafka import log
+from . import _files, _recent
+from ._deleting import OtherUsers
+from ._recent import Deletion, Recent, Save
+from ._storages import Storages
+from ._unwatched import directly
+
+_SLOW_SURVEY_S = 2
+
+
+def install() -> None:
+    hooks.wrap(models.QuerySet, _update=_update, update=_update)
+
+
+def notice(recent: Recent, deletion: Deletion, saves: list[Save]) -> None:
+    """Begins to complete the deletion if one of the saves has copied its file to another storage."""
+    elsewhere = {id(save.storage): save.storage for save in saves}
+    elsewhere = {key: other for key, other in elsewhere.items() if not _files.is_same(other, deletion.storage)}
+    for save in reversed(saves):
+        if id(save.storage) in elsewhere and _is_copy(save, deletion):
+            recent.moves.add(deletion)
+            _finish_after_commit(recent, deletion.alias)
+            return
+
+
+def _is_copy(save: Save, deletion: Deletion) -> bool:
+    try:
+        if deletion.size is None:
+            deletion.size = -1  # A file that cannot be read is not asked for again.
+            deletion.size = deletion.storage.size(deletion.name)
+        return save.size == deletion.size and _digest(save) == _digest(deletion)
+    except Exception as error:  # Either file may be gone, for which each storage has its own error.
+        log.info("%s was not compared with %s: %r", deletion.name, save.name, error)
+        return False
+
+
+def _digest(stored: Save | Deletion) -> bytes:
+    digest = hashlib.sha256()
+    with stored.storage.open(stored.name) as file:
+        for chunk in file.chunks():
+            digest.update(chunk)
+    return digest.digest()
+
+
+def _update(original: Callable[..., Any], queryset: Any, /, *arguments: Any, **options: Any) -> Any:
+    """The row often learns of the move after the deletion, and may keep the file's name."""
+    result = original(queryset, *arguments, **options)
+    if not _files.intercepts():
+        return result
+    recent = _recent.current()
+    for alias in {move.alias for move in recent.moves if issubclass(queryset.model, move.field.model)}:
+        _finish_after_commit(recent, alias)
+    return result
+
+
+def _finish_after_commit(recent: Recent, alias: str) -> None:
+    """With manual transactions, Django does not tell of a commit. The worker then deletes the original."""
+    db = connections[alias]
+    if db.in_atomic_block or db.get_autocommit():
+        db.on_commit(functools.partial(_finish, recent, alias))
+
+
+def _finish(recent: Recent, alias: str) -> None:
+    moves = [move for move in recent.moves if move.alias == alias]
+    for storage in {id(move.storage): move.storage for move in moves}.values():
+        by_key = {move.key: move for move in moves if move.storage is storage}
+        try:
+            for key in _delete_unused(alias, storage, sorted(by_key)):
+                recent.forget(by_key[key])
+        except Exception:  # The caller's transaction has committed, so it must not seem to fail.
+            log.exception("the originals of moved files are still in their old storage: %s", ", ".join(by_key))
+
+
+def _delete_unused(alias: str, storage: Any, keys: list[str]) -> list[str]:
+    """Returns the keys of the deleted files. The keys' locks keep a new reference away between check and deletion."""
+    db = connections[alias]
+    users = OtherUsers(lambda field, row: not _files.overlap(getattr(row, field.name).storage, storage))
+    named = users(db, keys)
+    keys = [key for key in keys if key not in named]
+    if not keys:
+        return []
+
+    @contextlib.contextmanager
+    def begin() -> Iterator[Any]:
+        with transaction.atomic(using=alias):
+            yield db
+
+    outbox = _files.outbox_of(alias)
+    context = DeleterContext(
+        kind=outbox.kind, quarantine=Quarantine(Storages()), has_quarantine=False, in_use=users, begin=begin, aliases=None
+    )
+    context.aliases = _surveys_of(alias).recent(context)
+    with begin(), directly():
+        outbox.enqueue_all(db, keys, delay=max(_files.delays.values()))
+        used = set(context.find_used(keys))
+        used.update(key for key, names in context.successors(keys).items() if find_need(context, key, names))
+        unused = [key for key in keys if key not in used]
+        for key in unused:
+            storage.delete(_files.split(key)[1])
+    return unused
+
+
+class _Surveys:
+    """Finds the links and the unusual names by which a row may use a file. Only a slow survey serves several moves."""
+
+    def __init__(self) -> None:
+        self._cache = AliasCache(quarantine=None)
+        self._seconds = 0.0
+
+    def recent(self, context: DeleterContext) -> Aliases:
+        if self._seconds < _SLOW_SURVEY_S:
+            self._cache = AliasCache(quarantine=None)
+        return self._cache.recent(lambda: self._survey(context))
+
+    def _survey(self, context: DeleterContext) -> Aliases:
+        began = time.monotonic()
+        aliases = context.survey()
+        self._seconds = time.monotonic() - began
+        return aliases
+
+
+@functools.cache
+def _surveys_of(_alias: str) -> _Surveys:
+    return _Surveys()

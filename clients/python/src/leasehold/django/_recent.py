@@ -1,0 +1,137 @@
+"""What the present request or thread has lately done to files, with LEASEHOLD_FILES_INTERCEPT.
+
+A deletion can be one half of a rewrite or of a move. Only the calls around it tell.
+"""
+
+import dataclasses
+import time
+from collections import OrderedDict, deque
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from asgiref.local import Local
+from django.core.signals import request_finished
+from django.db import transaction
+from django.db.backends.base.base import BaseDatabaseWrapper
+
+from .._frameworks import hooks
+from .._link.kafka import log
+from . import _files
+from ._names import Names
+
+_LIFETIME_S = 3600
+_SAVES_MAX = 1000
+_local = Local()
+
+
+@dataclasses.dataclass(eq=False)
+class Deletion:
+    """A call of storage.delete that has only queued its file."""
+
+    field: Any
+    alias: str
+    storage: Any
+    name: str
+    key: str
+    is_dropped: bool
+    """The caller's row has given the name up, so any row that still has it is another user of the file."""
+    size: int | None = None
+    called_at: float = dataclasses.field(default_factory=time.monotonic)
+
+
+class Save(NamedTuple):
+    storage: Any
+    name: str
+    size: int
+
+
+class Recent:
+    def __init__(self) -> None:
+        self.deletions: OrderedDict[str, Deletion] = OrderedDict()
+        """By canonical name, oldest first."""
+        self.moves: set[Deletion] = set()
+        """The deletions whose file the caller has copied to another storage."""
+        self.saves: deque[Save] = deque(maxlen=_SAVES_MAX)
+        self.dropped_keys: set[str] = set()
+        """The keys that the latest call of the ORM has dropped."""
+
+    def add(self, deletion: Deletion) -> None:
+        if earlier := self.deletions.get(deletion.name):
+            self.forget(earlier)
+        self.deletions[deletion.name] = deletion
+        on_rollback(deletion.alias, lambda: self.forget(deletion))
+
+    def find(self, storage: Any, name: str) -> Deletion | None:
+        if not self.deletions:
+            return None
+        deletion = self.deletions.get(Names(storage).canonical(name))
+        return deletion if deletion and _files.is_same(storage, deletion.storage) else None
+
+    def forget(self, deletion: Deletion) -> None:
+        self.moves.discard(deletion)
+        if self.deletions.get(deletion.name) is deletion:
+            del self.deletions[deletion.name]
+
+    def note_dropped(self, keys: set[str]) -> None:
+        self.dropped_keys = keys
+        for key in keys if self.deletions else ():
+            if deletion := self.deletions.get(_files.split(key)[1]):
+                deletion.is_dropped = True
+
+    def expire(self) -> None:
+        while oldest := next(iter(self.deletions.values()), None):
+            if time.monotonic() - oldest.called_at < _LIFETIME_S:
+                return
+            self.forget(oldest)
+
+
+def current() -> Recent:
+    if not hasattr(_local, "recent"):
+        reset()
+    recent: Recent = _local.recent
+    recent.expire()
+    return recent
+
+
+def reset(**_: object) -> None:
+    _local.recent = Recent()
+
+
+def install() -> None:
+    request_finished.connect(reset)
+    hooks.wrap(BaseDatabaseWrapper, rollback=_roll_back, savepoint_rollback=_roll_back)
+
+
+class _Undo:
+    """It poses as a commit's callback, because Django discards exactly those of the block that rolls back."""
+
+    def __init__(self, undo: Callable[[], None]) -> None:
+        self.undo = undo
+
+    def __call__(self) -> None:
+        pass
+
+
+def on_rollback(alias: str, undo: Callable[[], None]) -> None:
+    if transaction.get_connection(alias).in_atomic_block:
+        transaction.on_commit(_Undo(undo), alias)
+
+
+def _roll_back(original: Callable[..., None], db: Any, *arguments: Any, **options: Any) -> None:
+    """If the rollback fails, the connection is lost, and the server rolls everything back."""
+    before = _undos_of(db)
+    surviving: set[_Undo] = set()
+    try:
+        original(db, *arguments, **options)
+        surviving = set(_undos_of(db))
+    finally:
+        for discarded in reversed([undo for undo in before if undo not in surviving]):
+            undo, discarded.undo = discarded.undo, lambda: None
+            try:
+                undo()
+            except Exception:  # The caller must get the error that has caused the rollback.
+                log.exception("a rewritten file did not get its old content back, which is under .quarantine/")
+
+
+def _undos_of(db: Any) -> list[_Undo]:
+    return [entry[1] for entry in db.run_on_commit if isinstance(entry[1], _Undo)]
