@@ -12,8 +12,28 @@ struct conninfo_override {
     char host[256], hostaddr[64], port[16];
 };
 
+/* Of a refused connection, libpq has the SQLSTATE only in its verbose message, after the severity. This moves it out of the line. */
+static void take_state(char *line, char state[static 6]) {
+    state[0] = '\0';
+    for (char *at = strstr(line, ":  "); at != NULL; at = strstr(at + 1, ":  ")) {
+        char *code = at + 3;
+        if (strspn(code, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ") == 5 && strncmp(code + 5, ": ", 2) == 0) {
+            snprintf(state, 6, "%.5s", code);
+            memmove(code, code + 7, strlen(code + 7) + 1);
+            return;
+        }
+    }
+}
+
+/* PgBouncer gives each refusal the state 08P01. */
+static bool is_refused_login(const PGconn *connection, const char *state) {
+    return PQconnectionNeedsPassword(connection) || strcmp(state, "28P01") == 0 ||
+           (PQconnectionUsedPassword(connection) && (strcmp(state, "28000") == 0 || strcmp(state, "08P01") == 0));
+}
+
 static bool wait_connected(PGconn *connection, int64_t deadline, struct error *error) {
     PostgresPollingStatusType state = PGRES_POLLING_WRITING;
+    PGVerbosity verbosity = PQsetErrorVerbosity(connection, PQERRORS_VERBOSE);
     while (state != PGRES_POLLING_OK) {
         struct pollfd slot = { .fd = PQsocket(connection), .events = state == PGRES_POLLING_READING ? POLLIN : POLLOUT };
         int ready = slot.fd < 0 ? -1 : poll(&slot, 1, db_ms_until(deadline));
@@ -28,12 +48,15 @@ static bool wait_connected(PGconn *connection, int64_t deadline, struct error *e
             db_first_line(PQerrorMessage(connection), line, sizeof line);
             /* libpq does not tell which; a name that does not match it tells by itself */
             bool is_certificate = strstr(line, "certificate verify failed") != NULL;
-            /* Nor does it give a code. It may pass: the account is made, or the password changed, in a moment. */
-            bool is_login = strstr(line, "password authentication failed") != NULL || strstr(line, "no password supplied") != NULL;
+            char refusal[6];
+            take_state(line, refusal);
+            /* It may pass: the account is made, or the password changed, in a moment. */
+            bool is_login = is_refused_login(connection, refusal);
             return error_set(error, ERROR_RETRY, is_login ? "db_login" : "db_lost", "connect: %s%s", line,
                              is_certificate ? " (the server's certificate is not signed by a CA in sslrootcert, or it has expired)" : "");
         }
     }
+    PQsetErrorVerbosity(connection, verbosity);
     return true;
 }
 

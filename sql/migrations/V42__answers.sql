@@ -82,6 +82,13 @@ CREATE INDEX period_attempt_released ON lease.period_attempt (lease) WHERE resul
 CREATE INDEX period_attempt_by_prefix ON lease.period_attempt
   ((left(result #>> '{transfers,kind}', 40) COLLATE "C"), (left(result #>> '{transfers,prefix}', 400) COLLATE "C")) WHERE result ? 'transfers';
 
+ALTER TABLE lease.kind ADD COLUMN rate_per_minute int CHECK (rate_per_minute > 0), ADD COLUMN outbox_left_at timestamptz;
+COMMENT ON COLUMN lease.kind.outbox_left_at IS 'When outbox_of was last cleared. No earlier forwarder is missed.';
+COMMENT ON COLUMN lease.kind.rate_per_minute IS 'pool with a rate: the most items granted in any minute.';
+
+ALTER TABLE lease.application_fault DROP CONSTRAINT application_fault_problem_check,
+  ADD CHECK (problem IN ('setup_differs', 'not_adopted', 'name_taken', 'name_shared'));
+
 UPDATE lease.setting SET schema_version = 42;
 
 RESET ROLE;

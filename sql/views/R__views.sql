@@ -6,7 +6,8 @@ CREATE OR REPLACE VIEW lease.kinds AS
   SELECT kind, mode, ttl_ms, ttl_max_ms, attempts_max, backoff_base_ms, backoff_max_ms, keep_final, summary, covers, finish_after, by_operators, require_guarded,
          is_paused, bundle_max, max_held, capped_after, rerun IS TRUE AS rerun, rate, budget, budget_ms,
          coalesce(brake_after, CASE WHEN bundle_max IS NULL THEN 0 ELSE 10 END) AS brake_after, outbox_of, pause_cause,
-         greatest(statement_timestamp() - keep_final, (SELECT p.ended_at FROM lease.purged_generation p WHERE p.kind = k.kind)) AS kept_from
+         greatest(statement_timestamp() - keep_final, (SELECT p.ended_at FROM lease.purged_generation p WHERE p.kind = k.kind)) AS kept_from,
+         CASE WHEN rate IS NOT NULL THEN rate_per_minute END AS rate_per_minute
     FROM lease.kind k;
 
 CREATE OR REPLACE VIEW lease.brakes AS

@@ -47,9 +47,9 @@ CREATE OR REPLACE VIEW lease.outbox_problems AS
          LATERAL (SELECT max(x.seen_at) AS seen_at FROM lease.outbox_source x WHERE x.kind = k.kind AND x.is_allowed) s
    WHERE k.mode = 'pool'
      AND NOT EXISTS (SELECT FROM live x WHERE x.kind = k.kind AND (x.is_allowed OR s.seen_at IS NULL OR x.problem = 'waiting'))
-     AND (k.outbox_of IS NOT NULL OR s.seen_at > statement_timestamp() - interval '7 days'
+     AND (k.outbox_of IS NOT NULL OR s.seen_at > greatest(statement_timestamp() - interval '7 days', k.outbox_left_at)
           OR k.kind IN (SELECT h.result #>> '{transfers,kind}' FROM lease.period_history h
-                         WHERE h.result ? 'transfers' AND h.changed_at > statement_timestamp() - interval '7 days'
+                         WHERE h.result ? 'transfers' AND h.changed_at > greatest(statement_timestamp() - interval '7 days', k.outbox_left_at)
                            AND h.changed_at < statement_timestamp() - interval '1 minute'))
      AND NOT EXISTS (   -- A running forwarder needs a moment to notice a kind that its file has gained.
            SELECT FROM lease.kind_setup added JOIN lease.kind_setup older USING (application, database)

@@ -55,7 +55,7 @@ CREATE OR REPLACE VIEW lease.watched_state AS
   UNION ALL
   SELECT 'lease_run_problem', run, problem, 1 FROM named
   UNION ALL
-  (SELECT DISTINCT 'lease_application_problem', subject, problem, 1 FROM lease.outbox_problems ORDER BY 3, 2 LIMIT 500)
+  (SELECT DISTINCT 'lease_application_problem', subject, problem, 1 FROM lease.outbox_problems WHERE problem <> 'name_shared' ORDER BY 3, 2 LIMIT 500)
   UNION ALL
   SELECT DISTINCT 'lease_run_progress_info', run, progress, 1 FROM named WHERE progress <> ''
   UNION ALL

@@ -157,6 +157,12 @@ def test_rate__counts_the_items_of_bundles_across_workers(lane):
     assert [count(take(lane, 9, at)) for at in (0, 0, 0.99, 1, 1.5, 2)] == [25, 0, 0, 25, 0, 25]
 
 
+def test_rate__can_be_below_one_a_second(lane):
+    lane.decide(bulk(names(9)), at=0)
+    configure(lane, rate=1, rate_per_minute=2)
+    assert [len(take(lane, 9, at)) for at in (0, 0, 1, 2, 59.9, 60, 61, 62)] == [1, 0, 1, 0, 0, 1, 1, 0]
+
+
 def test_rate__holds_between_two_lanes(new_lane):
     first, second, watcher = new_lane(), new_lane(), new_lane()
     configure(first, "cleanup", rate=1)

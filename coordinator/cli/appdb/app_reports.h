@@ -1,4 +1,4 @@
-/* What the guard in the application's database tells operators about expired pins. */
+/* What the guard in the application's database tells operators about expired pins, and about itself. */
 #ifndef LEASE_CLI_APP_REPORTS_H
 #define LEASE_CLI_APP_REPORTS_H
 
@@ -15,6 +15,11 @@ bool app_reports_find_open_results(struct cli *cli, struct app_db *db, const cha
 /* A row with a sentence for each edit that was admitted after a pin of the run had expired. Likewise. */
 bool app_reports_find_late_edits(struct cli *cli, struct app_db *db, const char *run, const struct app_reader *reader,
                                  struct error *error) MUST_USE;
+
+enum { APP_DAMAGE_TYPE, APP_DAMAGE_TABLE, APP_DAMAGE_CODE, APP_DAMAGE_STOPS_STARTS, APP_DAMAGE_FINDING, APP_DAMAGE_REMEDY };
+
+/* A row with those columns for each finding of a damaged guard. Likewise. */
+bool app_reports_find_damage(struct cli *cli, struct app_db *db, const struct app_reader *reader, struct error *error) MUST_USE;
 
 /* Whether runs need pins in this database. */
 bool app_reports_has_pins(struct app_db *db, bool *ret_found, struct error *error) MUST_USE;

@@ -2,6 +2,7 @@
 #include "coordinator/cli/apply/history.h"
 #include "coordinator/cli/apply/indexes.h"
 #include "coordinator/cli/apply/outcome.h"
+#include "coordinator/cli/apply/removal.h"
 #include "coordinator/cli/apply/scripts.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/guard/replicas.h"
@@ -17,7 +18,10 @@ static const struct argument_option options[] = {
     {"print-migration", 0, "[postgresql|mysql]", "print a migration for Flyway, Liquibase or Django; needs no server"},
     {"print-acls", 0, NULL, "print a script that grants the Kafka ACLs; needs no server"},
     {"print-file", 0, NULL, "print the set-up file of a deployment that exists"},
+    {"print-removal", 0, NULL, "print the SQL that removes the set-up from the application's database"},
     {"dismiss", 0, "NAME", "end what 'leasectl stuck' lists of this application's runs; needs no file"},
+    {"drop-records", 0, NULL, "with --print-removal: also delete the records of jobs and payments"},
+    {"revoke", 0, "LOGIN", "take back what it has granted to this login, which the file no longer names"},
     {"take-over", 0, NULL, "set the file's kinds although another database has set them, as after a move"},
     {"allow-unadopted", 0, NULL, "exit with status 0 if all that is left is 'leasectl adopt'"},
     {"scripts", 0, "FOLDER", "where to write the scripts for what is left (default: the current folder)"},
@@ -25,7 +29,7 @@ static const struct argument_option options[] = {
     REPLICAS_READY_OPTION,
     {0},
 };
-enum { MODES = 7 }; /* they come first, and exclude each other */
+enum { MODES = 8 }; /* they come first, and exclude each other */
 
 static const struct output_column columns[] = {
     {"step", "STEP", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
@@ -71,6 +75,13 @@ static bool is_left_for(const struct plan *plan, enum step_party party) {
 static bool needs_operator(const struct plan *plan) {
     for (size_t i = 0; i < plan->count; i++)
         if (plan->steps[i].state == STEP_DIFFERS && !plan->steps[i].is_tolerated)
+            return true;
+    return false;
+}
+
+static bool has_former_login(const struct plan *plan) {
+    for (const struct step *step = plan->steps; step < plan->steps + plan->count; step++)
+        if (step->type == &step_former_login && step_former_login_is_asked(plan, step))
             return true;
     return false;
 }
@@ -294,6 +305,13 @@ static enum cli_exit print_file(struct plan *plan) {
     return is_ok ? CLI_YES : cli_fail_with(plan->cli, &error);
 }
 
+static enum cli_exit print_removal(struct plan *plan) {
+    struct error error;
+    if (!installed_list(plan, setup_file_get(&plan->file, "name"), note_installed, plan, &error))
+        return cli_fail_with(plan->cli, &error);
+    return removal_print(plan, has(plan, "drop-records"));
+}
+
 static enum cli_exit apply(struct plan *plan) {
     struct error error;
     bool changes = !has(plan, "plan") && !has(plan, "check") && !has(plan, "print-sql");
@@ -302,6 +320,8 @@ static enum cli_exit apply(struct plan *plan) {
             outcome_record_mistakes(plan);
         return fail(plan, "nothing was changed");
     }
+    if (has(plan, "revoke") && !has_former_login(plan))
+        cli_note(plan->cli, "nothing is revoked: the file still names that login, no earlier file has, or a step differs");
     if (has(plan, "print-sql"))
         return print(plan, script_append_sql);
     enum cli_exit code = changes && has_work(plan) ? make_alone(plan) : CLI_YES;
@@ -333,7 +353,7 @@ static enum cli_exit connect_and_run(struct plan *plan) {
             return cli_fail_with(cli, &error);
         cli_note(cli, "warning: the script takes back nothing that was removed from the file: %s", error.message);
     }
-    return apply(plan);
+    return has(plan, "print-removal") ? print_removal(plan) : apply(plan);
 }
 
 static enum cli_exit run(struct cli *cli) {
@@ -344,6 +364,8 @@ static enum cli_exit run(struct cli *cli) {
         modes += has(&plan, options[i].name);
     if (modes > 1)
         return cli_fail(cli, CLI_USAGE, NULL, "give only one of --plan, --check, --dismiss and the --print options");
+    if (has(&plan, "drop-records") && !has(&plan, "print-removal"))
+        return cli_fail(cli, CLI_USAGE, NULL, "--drop-records needs --print-removal");
     if (has(&plan, "dismiss"))
         return outcome_dismiss(cli, arguments_text(&cli->arguments, "dismiss"));
     if (setup_file_path(cli) == NULL && !has(&plan, "print-file"))

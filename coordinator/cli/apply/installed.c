@@ -27,6 +27,25 @@ static void pass_section(void *context, const struct app_row *row) {
     listing->on_section(listing->context, row->values[0], row->values[1] != NULL ? row->values[1] : "");
 }
 
+/* Reads one row of each kind, because '0' follows '/'. */
+static bool list_job_kinds(struct plan *plan, struct buf *kinds, struct error *error) {
+    const char *sql = plan->dialect == APP_MYSQL
+        ? "SELECT SUBSTRING_INDEX(MIN(run), '/', 1) FROM leasehold_job WHERE run > $1"
+        : "SELECT split_part(min(run COLLATE \"C\"), '/', 1) FROM leasehold_job WHERE run COLLATE \"C\" > $1";
+    struct buf after = BUF_INIT, kind = BUF_INIT;
+    bool is_ok = true;
+    do {
+        buf_reset(&kind);
+        is_ok = app_job_query(plan->db, sql, (const char *const[]){buf_text(&after)}, 1, &(struct app_reader){step_list_rows, &kind}, error);
+        buf_appendf(kinds, "%s%s", kinds->size > 0 && kind.size > 0 ? ", " : "", buf_text(&kind));
+        buf_reset(&after);
+        buf_appendf(&after, "%s0", buf_text(&kind));
+    } while (is_ok && kind.size > 0);
+    buf_release(&after);
+    buf_release(&kind);
+    return is_ok || app_db_is_unavailable(error);
+}
+
 static bool list_kinds(struct plan *plan, const char *name, const struct listing *listing, struct error *error) {
     struct buf fed = BUF_INIT, of_jobs = BUF_INIT;
     struct db_params params;
@@ -37,10 +56,7 @@ static bool list_kinds(struct plan *plan, const char *name, const struct listing
                      &into_fed, error) &&
                  ask(plan, is_mysql ? "CALL leasehold_outbox_status()" : "SELECT kind FROM lease_outbox.status()",
                      &into_fed, error) &&
-                 ask(plan,
-                     is_mysql ? "SELECT DISTINCT SUBSTRING_INDEX(run, '/', 1) FROM leasehold_job"
-                              : "SELECT DISTINCT split_part(run, '/', 1) FROM leasehold_job",
-                     &(struct app_reader){step_list_rows, &of_jobs}, error);
+                 list_job_kinds(plan, &of_jobs, error);
     db_params_init(&params);
     db_param_text(&params, name);
     db_param_text(&params, buf_text(&fed));
@@ -96,7 +112,7 @@ bool installed_append_file(struct plan *plan, struct buf *text, struct error *er
     bool is_ok =
         find_name(plan, &name, error) &&
         ask(plan, query_of(plan, "apply/installed_logins"), &(struct app_reader){step_list_rows, &logins}, error) &&
-        ask(plan, "SELECT COUNT(*) FROM leasehold_job", &(struct app_reader){app_db_note_row, &has_jobs}, error);
+        ask(plan, "SELECT MIN(run) FROM leasehold_job", &(struct app_reader){app_db_note_row, &has_jobs}, error);
     buf_appendf(text, "[application]\nname = %s\n", buf_text(&name));
     if (logins.size > 0 && strstr(buf_text(&logins), ", ") == NULL)
         buf_appendf(text, "login = %s\n", buf_text(&logins));

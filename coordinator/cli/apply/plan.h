@@ -67,6 +67,11 @@ extern const struct step_type step_kind, step_guard, step_fenced, step_open_tabl
 /* Records which settings the file has declared for a kind that is in place, unless the kind is another database's. */
 bool step_kind_remember(struct plan *plan, struct step *step) MUST_USE;
 
+/* Appends every grant of the file's logins, also those that they have. */
+void step_privileges_write_all(const struct plan *plan, struct buf *script);
+/* Whether --revoke names the step's login. */
+bool step_former_login_is_asked(const struct plan *plan, const struct step *step);
+
 /* Lists the file's steps anew, in the order in which they are made. */
 void plan_list_steps(struct plan *plan);
 struct step *plan_add_step(struct plan *plan, const struct step_type *type, const struct setup_section *section,
@@ -87,6 +92,8 @@ bool step_fail_in_leasehold(struct step *step, const struct error *error);
 /* Runs one statement in the application's database, with the login's own search path. `parameters` ends with NULL. */
 bool step_query(struct plan *plan, struct step *step, const char *sql, const char *const *parameters,
                 const struct app_reader *reader) MUST_USE;
+/* Fails on a MariaDB that is too old for the procedures, before any of them is installed or printed. */
+bool step_require_mysql_version(struct plan *plan, struct step *step) MUST_USE;
 /* A reader's handler that appends the first column to its context, a struct buf, with ", " between rows. */
 void step_list_rows(void *context, const struct app_row *row);
 

@@ -1,8 +1,11 @@
-/* The step of `leasectl apply` that takes its grants back from a login which the file no longer names for that work. */
+/* The step of `leasectl apply` for a login which the file no longer names for some work. Another file or program may
+ * still use that login, so only --revoke takes its grants back. */
 #include "coordinator/cli/appdb/app_privileges.h"
 #include "coordinator/cli/apply/history.h"
+#include "coordinator/cli/commands.h"
 #include "coordinator/cli/guard/mysql/mysql_script.h"
 #include "coordinator/cli/cli_query.h"
+#include "coordinator/report/text.h"
 
 #include <string.h>
 
@@ -121,6 +124,9 @@ static bool prepare(struct plan *plan, struct step *step, struct revocation *rev
     app_privileges_append_grantee(plan->dialect, step->subject, &revocation->grantee);
     if (!app_privileges_find_login(plan->db, step->subject, &exists, &revocation->is_seen, &error))
         return step_fail_with(plan, step, &error);
+    /* The file's logins may have their privileges only as members of this one. MySQL's step ignores such privileges. */
+    if (plan->dialect == APP_POSTGRESQL)
+        step_privileges_write_all(plan, &revocation->script);
     bool is_ok = find_uses(revocation);
     for (const struct app_privilege *one = app_privileges_of(plan->dialect); is_ok && one->uses != 0; one++)
         is_ok = add_grant(revocation, one);
@@ -144,18 +150,38 @@ static bool wait_if_connected(struct plan *plan, struct step *step) {
         return false;
     step->is_tolerated = is_connected;
     return !is_connected || step_set(step, STEP_DIFFERS,
-                                     "it is still connected, and keeps its privileges. Run 'leasectl apply' again once "
+                                     "it is still connected, and keeps its privileges. Run this command again once "
                                      "its programs use the new login");
+}
+
+bool step_former_login_is_asked(const struct plan *plan, const struct step *step) {
+    const char *login = plan->cli->command == &command_apply ? arguments_text(&plan->cli->arguments, "revoke") : NULL;
+    return login != NULL && strcmp(login, step->subject) == 0;
+}
+
+/* The history keeps the login, so that a later run can revoke. */
+static void offer_revocation(struct plan *plan, struct step *step, const struct revocation *revocation) {
+    step->has_warning = step_set(step, STEP_UNDECLARED, "it keeps its privileges. Once no program uses it, run: leasectl apply ");
+    text_append_shell_word(&step->detail, plan->file.path);
+    buf_append_text(&step->detail, " --revoke ");
+    text_append_shell_word(&step->detail, step->subject);
+    if ((revocation->former_uses & OF_APPLICATION) != 0)
+        history_note(plan, NULL, HISTORY_LOGIN, step->subject);
+    if ((revocation->former_uses & OF_FORWARDER) != 0)
+        history_note(plan, NULL, HISTORY_FORWARDER, step->subject);
 }
 
 static bool look(struct plan *plan, struct step *step) {
     struct revocation revocation;
     bool is_ok = prepare(plan, step, &revocation);
     bool has_record = setup_file_has_guard(&plan->file) || setup_file_has_outbox(&plan->file);
-    if (is_ok && revocation.is_due) {
+    bool is_unseen = !revocation.is_seen && !has_record;
+    if (is_ok && (revocation.is_due || is_unseen) && !step_former_login_is_asked(plan, step)) {
+        offer_revocation(plan, step, &revocation);
+    } else if (is_ok && revocation.is_due) {
         step_set(step, STEP_OUTDATED, "it loses the privileges that the file no longer gives it");
         is_ok = revocation.kept_uses != 0 || wait_if_connected(plan, step);
-    } else if (is_ok && !revocation.is_seen && !has_record) {
+    } else if (is_ok && is_unseen) {
         step_set(step, STEP_UNSEEN, "only an administrator sees its privileges; --print-sql prints what revokes them");
     } else if (is_ok) {
         step->state = STEP_IN_PLACE;

@@ -55,15 +55,15 @@ static bool look_in_mysql(struct plan *plan, struct step *step) {
     enum guard_state state = GUARD_ABSENT;
     add_arguments(&call, plan, step->section);
     call_add_option(&call, "print-sql", NULL);
-    bool is_ok = call_begin(&call, plan, step, setup_section_table(step->section)) &&
+    bool is_ok = step_require_mysql_version(plan, step) && call_begin(&call, plan, step, setup_section_table(step->section)) &&
                  call_end(&call, step,
                           step->section->type == SETUP_GUARD ? mysql_guard_look(&call.cli, &state, &extra)
                                                              : mysql_fence_look(&call.cli, &state));
     if (is_ok && state == GUARD_WIDER)
         step_set(step, STEP_DIFFERS,
                  "it guards more of %s than the file says. Add that to the file. To stop guarding it instead, run "
-                 "'leasectl guard add' with the file's arguments",
-                 buf_text(&extra));
+                 "'leasectl guard remove %s' as the administrator, and then 'leasectl apply'",
+                 buf_text(&extra), step->subject);
     else if (is_ok && state != GUARD_ABSENT)
         step_set(step, state == GUARD_OUTDATED ? STEP_OUTDATED : STEP_IN_PLACE, "%s",
                  state == GUARD_OUTDATED ? "an upgrade, a repair or further tables" : "");

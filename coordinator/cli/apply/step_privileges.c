@@ -159,5 +159,12 @@ static bool print(struct plan *plan, struct step *step, struct buf *sql) {
     return is_ok;
 }
 
+void step_privileges_write_all(const struct plan *plan, struct buf *script) {
+    for (const struct step *step = plan->steps; step < plan->steps + plan->count; step++)
+        for (const struct app_privilege *one = app_privileges_of(plan->dialect); one->uses != 0; one++)
+            if (step->type == &step_privileges && is_needed(plan, step, one))
+                app_privileges_append_grant(plan->dialect, one, step->subject, script);
+}
+
 const struct step_type step_access = {"access", look, make, print};
 const struct step_type step_privileges = {"privileges", look, make, print};

@@ -77,6 +77,19 @@ static void keep_open_result(void *context, const struct app_row *row) {
     buf_release(&cause);
 }
 
+static void keep_damage(void *context, const struct app_row *row) {
+    if (*row->values[APP_DAMAGE_STOPS_STARTS] != 't')
+        return;
+    const char *table = row->values[APP_DAMAGE_TABLE];
+    struct buf cause = BUF_INIT;
+    buf_appendf(&cause, "%s: no run over the guard %s can start", row->values[APP_DAMAGE_FINDING], row->values[APP_DAMAGE_TYPE]);
+    add_problem(context, &(struct app_problem){
+        "guard", table != NULL ? table : row->values[APP_DAMAGE_TYPE], buf_text(&cause), "leasectl guard check",
+        .choices = {{"as the tables' owner, once the set-up file has the present names", "leasectl apply FILE --app-database URL"},
+                    {"without a set-up file, to see the repair", "leasectl guard check --app-database URL"}}});
+    buf_release(&cause);
+}
+
 /* The listing itself reports a coordinator's database that cannot be reached. */
 static bool find_adoption(struct cli *cli, struct app_db *db, struct app_problems *problems, struct error *error) {
     struct db *coordinator = NULL;
@@ -101,6 +114,7 @@ static void ask_application(struct cli *cli, struct app_problems *problems) {
     struct app_db *db = NULL;
     struct error error;
     if (!app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) ||
+        !app_reports_find_damage(cli, db, &(struct app_reader){keep_damage, problems}, &error) ||
         !app_reports_find_open_results(cli, db, NULL, NULL, &(struct app_reader){keep_open_result, problems}, &error))
         add_problem(problems, &(struct app_problem){"not_visible", "app_database", error.message,
                                                     .choices = {{"to check the guard", "leasectl guard check"}}});
@@ -166,8 +180,8 @@ const struct cli_command command_stuck = {
     .summary = "list problems that block work, worst first, with a remedy for each",
     .help =
         "Shows up to five entries for each problem. Under each are its choices: a condition, and a command in which\n"
-        "you fill in NAME, TEXT, URL and KEY. A choice that destroys data says so. Run commands that do not begin\n"
-        "with leasectl in an SQL client. 'leasectl explain CODE' explains an entry's code.\n"
+        "you fill in NAME, TEXT, URL, FILE and KEY. A choice that destroys data says so. Run commands that do not\n"
+        "begin with leasectl in an SQL client. 'leasectl explain CODE' explains an entry's code.\n"
         "\n"
         "With --app-database, the problems there are listed first. Only it finds those with (*).\n"
         "\n",

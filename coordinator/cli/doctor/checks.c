@@ -52,6 +52,10 @@ static void look_at_steps(struct checks *checks, struct buf *fine) {
         if (step->state == STEP_UNSEEN || (step->state == STEP_FAILED && step->code == CLI_PERMISSION))
             checks_say(checks, DOCTOR_WARNING, "not_visible", step->subject, "run this with an administrator's login",
                        "%s: %s", name, detail);
+        else if (step->state == STEP_UNDECLARED)
+            checks_say(checks, DOCTOR_OK, "former_login", step->subject, NULL, "%s", detail);
+        else if (step->type == &step_outbox && step->state == STEP_IN_PLACE && step->has_warning)
+            checks_say(checks, DOCTOR_WARNING, "procedures_outdated", step->subject, NULL, "%s", detail);
         else if (step->state != STEP_IN_PLACE && step->type != &step_fences) /* stuck lists that as not_adopted */
             checks_say(checks, DOCTOR_PROBLEM, "not_applied", step->subject,
                        step_needs_work(step) ? NULL : "'leasectl apply --plan' has the details", "%s: %s", name,
@@ -131,6 +135,8 @@ static void look_at_guards(struct checks *checks, struct buf *fine) {
 static void say_stuck(struct checks *checks, const struct document *row) {
     const char *code = document_text(row, "code"), *cause = document_text(row, "cause");
     if (document_has(row, "count") && strcmp(code, "not_visible") == 0)
+        return;
+    if (!document_has(row, "count") && strcmp(code, "guard") == 0) /* look_at_guards reports it. */
         return;
     bool is_critical = strcmp(document_text(row, "severity"), problem_severity_name(PROBLEM_CRITICAL)) == 0;
     const char *remedy = choices_find_remedy(document_text(row, "detail"), cause, document_text(row, "command"));

@@ -66,7 +66,7 @@ static enum cli_exit fail(struct cli *cli, const struct error *error) {
             cli, CLI_PERMISSION,
             "ls and check need lease_reader; the others need the tables' owner with lease_owner and lease_stamper",
             "%s", error->message);
-    if (is_own && !adds && strstr(error->message, "\"lease") != NULL &&
+    if (is_own && !adds && strstr(error->message, "lease") != NULL &&
         (has_code(error, "3F000") || has_code(error, "42P01")))
         return app_db_fail_unguarded(cli);
     if (arguments_has(&cli->arguments, "query") && !has_code(error, "42501") &&

@@ -7,6 +7,7 @@
 #include "coordinator/startup/needs.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { OPTIONS_ONLY_OF_ADD = 2 }; /* they come first */
@@ -22,7 +23,7 @@ static const struct argument_option options[] = {
     {"attempts", 0, "N", "pool: attempts before an item is dead (initially 5)"},
     {"backoff", 0, "DURATION", "pool: the first retry delay, which then doubles (initially 1s)"},
     {"backoff-max", 0, "DURATION", "pool: the longest retry delay, up to 1d (initially 5m)"},
-    {"rate", 0, "N", "pool: the most items granted in any second; 0 for no limit (initially)"},
+    {"rate", 0, "N[/min]", "pool: the most items granted in any second, or minute; 0 for no limit (initially)"},
     {"budget", 0, "N", "pool: more new items in an interval pause the kind; 0 for no limit (initially)"},
     {"budget-interval", 0, "DURATION", "pool: that interval, from 1s to 30d (initially 1h)"},
     {"brake-after", 0, "N",
@@ -37,7 +38,7 @@ static const struct argument_option options[] = {
 
 static const struct setting {
     const char *option, *column;
-    enum { TEXT, NUMBER, CAP, MILLISECONDS, INTERVAL, FLAG } type;
+    enum { TEXT, NUMBER, CAP, RATE, MILLISECONDS, INTERVAL, FLAG } type;
     const char *mode; /* NULL: any */
 } settings[] = {
     {"summary", "summary", TEXT, NULL},
@@ -49,7 +50,7 @@ static const struct setting {
     {"attempts", "attempts_max", NUMBER, "pool"},
     {"backoff", "backoff_base_ms", MILLISECONDS, "pool"},
     {"backoff-max", "backoff_max_ms", MILLISECONDS, "pool"},
-    {"rate", "rate", CAP, "pool"},
+    {"rate", "rate", RATE, "pool"},
     {"budget", "budget", CAP, "pool"},
     {"budget-interval", "budget_ms", MILLISECONDS, "pool"},
     {"brake-after", "brake_after", CAP, "pool"},
@@ -101,6 +102,7 @@ static const struct output_column kind_settings_columns[] = {
     {"budget_ms", "BUDGET INTERVAL", OUTPUT_DURATION, OUTPUT_ONLY_JSON},
     {"brake_after", "BRAKE AFTER", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
     {"outbox_of", "OUTBOX OF", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"rate_per_minute", "RATE PER MINUTE", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
 };
 
 struct change {
@@ -114,10 +116,26 @@ struct change {
 
 /* ---- the command line ---- */
 
+/* A rate for a minute also sets one for a second, so that a minute's items are not granted at once. */
+static bool append_rate(const char *text, struct buf *json, struct error *error) {
+    char *unit = NULL;
+    long long count = strtoll(text, &unit, 10);
+    bool is_per_minute = strcmp(unit, "/min") == 0;
+    bool has_known_unit = is_per_minute || *unit == '\0' || strcmp(unit, "/s") == 0;
+    if (unit == text || count < 0 || count > INT32_MAX || !has_known_unit)
+        return error_set(error, ERROR_REJECT, "usage",
+                         "--rate must be a whole number from 0 to %d with its unit, such as 25/s or 15/min, not '%.40s'",
+                         INT32_MAX, text);
+    buf_appendf(json, "%lld,\"rate_per_minute\":%lld", is_per_minute ? (count + 59) / 60 : count, is_per_minute ? count : 0);
+    return true;
+}
+
 static bool append_value(const struct arguments *arguments, const struct setting *setting, struct buf *json,
                          struct error *error) {
     const char *text = arguments_text(arguments, setting->option);
     int64_t number = 0;
+    if (setting->type == RATE)
+        return append_rate(text, json, error);
     if (setting->type == TEXT) {
         buf_json_string(json, text, strlen(text));
     } else if (setting->type == FLAG) {

@@ -195,8 +195,8 @@ static bool check_value(const struct reader *reader, const struct setup_section 
     return true;
 }
 
-/* SQL's names keep their quotes. A rate may name its unit. */
-static char *copy_value(const struct setup_section *section, const char *key, const char *text, size_t size) {
+/* SQL's names keep their quotes. */
+static char *copy_value(const struct setup_section *section, const char *text, size_t size) {
     char *value = config_text_trim(text, size);
     size = strlen(value);
     if (section->type != SETUP_GUARD && size >= 2 && strchr("\"'", value[0]) != NULL &&
@@ -204,8 +204,6 @@ static char *copy_value(const struct setup_section *section, const char *key, co
         memmove(value, value + 1, size -= 2);
         value[size] = '\0';
     }
-    if (strcmp(key, "rate") == 0 && size > 2 && strcmp(value + size - 2, "/s") == 0)
-        value[size - 2] = '\0';
     return value;
 }
 
@@ -220,7 +218,7 @@ static bool read_values(const struct reader *reader, struct setup_section *secti
             return refuse(reader, "the limit is %d values in a section", SETUP_ENTRIES_MAX);
         size = is_list && strcmp(key, "columns") != 0 ? span_to(rest, ",") : strlen(rest);
         struct setup_entry *entry = &section->entries[section->entry_count++];
-        *entry = (struct setup_entry){memory_copy_text(key), copy_value(section, key, rest, size), reader->line};
+        *entry = (struct setup_entry){memory_copy_text(key), copy_value(section, rest, size), reader->line};
         if (!check_value(reader, section, entry))
             return false;
         if (rest[size] == '\0')
@@ -233,7 +231,7 @@ static bool read_silence(const struct reader *reader, struct setup_section *sect
     const char *checks[KEYS_MAX];
     size_t count = 0, code_size = strcspn(line, " \t=:");
     char *code = copy_word(line, code_size), *subject = config_text_trim(line + code_size, size - code_size);
-    char *reason = copy_value(section, "", line + size + 1, strlen(line + size + 1));
+    char *reason = copy_value(section, line + size + 1, strlen(line + size + 1));
     const struct finding_type *type = finding_type_find(code);
     for (const struct finding_type *one = finding_types; one->code != NULL && count < KEYS_MAX; one++)
         if (one->is_check)

@@ -106,6 +106,10 @@ BEGIN
   END IF;
   IF k.rate IS NOT NULL THEN
     items := greatest(k.rate - b.granted + coalesce((lease.spent_before(k.kind, p_at - interval '1 second')).granted, b.granted), 0);
+    IF k.rate_per_minute IS NOT NULL THEN
+      items := least(items, greatest(
+        k.rate_per_minute - b.granted + coalesce((lease.spent_before(k.kind, p_at - interval '1 minute')).granted, b.granted), 0));
+    END IF;
   END IF;
 END
 $$;

@@ -8,7 +8,7 @@ CREATE OR REPLACE FUNCTION lease.note_cap() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   IF (NEW.max_held, NEW.rate, NEW.budget, NEW.brake_after) IS DISTINCT FROM (OLD.max_held, OLD.rate, OLD.budget, OLD.brake_after)
-     OR NEW.budget_ms <> OLD.budget_ms THEN
+     OR NEW.budget_ms <> OLD.budget_ms OR NEW.rate_per_minute IS DISTINCT FROM OLD.rate_per_minute THEN
     PERFORM pg_advisory_xact_lock(1279611205, 2);
     NEW.capped_after := (SELECT coalesce(max(j.number), 0) FROM lease.journal j);
   END IF;

@@ -13,7 +13,7 @@ BEGIN
     WHERE x.lease = l.lease AND x.kind = l.kind AND x.code = 'changed';
   has_report := lease.forget_refusal(l);
   IF k.mode = 'run' THEN
-    DELETE FROM lease.application_fault f WHERE f.subject = l.kind || '/' || l.lease AND f.problem = 'name_taken';
+    DELETE FROM lease.application_fault f WHERE f.subject = l.kind || '/' || l.lease AND f.problem IN ('name_taken', 'name_shared');
     has_report := has_report OR FOUND;
   END IF;
   IF c.command = 'retire' THEN

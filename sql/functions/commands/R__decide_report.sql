@@ -90,18 +90,28 @@ BEGIN
 END
 $$;
 
+-- A period's name without its date, such as acme- for acme-2026-06. NULL unless the name unmistakably has a date: 481 and 2026 may
+-- be the numbers of batches.
+CREATE OR REPLACE FUNCTION lease.series_of(p_period text) RETURNS text
+LANGUAGE sql IMMUTABLE AS $$
+  SELECT nullif(regexp_replace(p_period,
+    '(?<!\d)20\d\d(([-./_]|[-./_]?[WQH])\d\d?([-./_]\d\d?)?|(0[1-9]|1[0-2])([0-3]\d)?)(?!\d)'
+    '|(20\d\d\uB144 ?)?\d\d?\uC6D4'   -- a year and a month in Korean
+    '|(20\d\d-)?\m(january|february|march|april|may|june|july|august|september|october|november|december)\M(-20\d\d)?', '', 'i'), p_period)
+$$;
+
 -- A job's name belongs to the databases that have attempted its periods, until it is retired. Returns the latest of them if the
 -- caller's is another. A database that has moved has the job's record, and does not ask. Periods whose names differ in more than
--- their dates, such as two tenants' acme-2026-06 and zenith-2026-06, never meet, so their databases may share the name.
+-- their dates, such as two tenants' acme-2026-06 and zenith-2026-06, never meet, so their databases may share the name. Of names
+-- without dates nobody knows whether they will meet, so that is only reported.
 CREATE OR REPLACE FUNCTION lease.check_job_name(c lease.input, p_job text, p_after text, p_state text, p_at timestamptz) RETURNS jsonb
 LANGUAGE plpgsql AS $$
 DECLARE
   v_own constant text := c.payload::json ->> 'place';
-  v_date constant text := '^\d+$|20\d\d([-./]?[WQHT]?\d\d?){0,2}';
-  v_series constant text := regexp_replace(substr(c.subject, length(p_job) + 2), v_date, '');
+  v_series constant text := lease.series_of(substr(c.subject, length(p_job) + 2));
   v_owner constant text := (SELECT h.place FROM lease.period_history h
                              WHERE h.job = p_job AND h.kind = c.kind AND NOT h.is_retired AND h.place IS NOT NULL
-                               AND regexp_replace(substr(h.lease, length(p_job) + 2), v_date, '') = v_series
+                               AND lease.series_of(substr(h.lease, length(p_job) + 2)) IS NOT DISTINCT FROM v_series
                              ORDER BY h.place = v_own DESC, h.changed_at DESC LIMIT 1);
 BEGIN
   IF (v_owner <> v_own) IS NOT TRUE THEN
@@ -109,6 +119,15 @@ BEGIN
   END IF;
   -- A follower needs the periods of its earlier job, whose name decides. So a restore may lack the follower's record.
   IF EXISTS (SELECT FROM lease.follower f WHERE f.job = p_job AND f.kind = c.kind AND f.after = p_after) THEN
+    RETURN NULL;
+  END IF;
+  IF v_series IS NULL AND NOT EXISTS (SELECT FROM lease.period_history h
+                                       WHERE h.lease = c.subject AND h.kind = c.kind AND NOT h.is_retired AND h.place <> v_own) THEN
+    INSERT INTO lease.application_fault
+    VALUES ('name_shared', c.kind || '/' || p_job, left(v_own, 400),
+            format('the databases %s and %s both run a job of this name. If both ever have a period of one name, only the first pays it',
+                   v_owner, v_own), p_at)
+    ON CONFLICT DO NOTHING;
     RETURN NULL;
   END IF;
   IF p_state IS DISTINCT FROM 'finished' OR p_after IS NOT NULL THEN   -- otherwise the job reports finished_in_copy

@@ -13,6 +13,7 @@ from frameworks import client_of, leasehold
 from harness import Place
 from leasectl import NO, TEMPORARY, YES, Leasectl, small_topics
 from outboxes import SERVERS, app_on
+from pages import snippet
 from payers import TABLES, execute, payer_of
 from shops import mysql_shop, postgresql_shop
 from waiting import eventually
@@ -275,3 +276,41 @@ def test_two_applications__are_each_adopted_and_skip_no_write(install, request, 
             book_a_night(new, app)
         assert [len(app.query("SELECT * FROM fee")) for app in apps] == [3, 4 if first_night == "between" else 3]
         new.audit()
+
+
+@pytest.mark.parametrize("client", ["driver", "java"])
+def test_removal_and_a_new_set_up__pay_nothing_again(old, bank, client):
+    def pay(period):
+        computed = payer.compute(job, period, {"seal": ["payee", "amount"]})
+        return computed, payer.release("send", period, job, "transfers", "*")
+
+    def removal():
+        return old.ctl("apply", old.file, "--print-removal")
+
+    job, asked = f"royalties-{secrets.token_hex(3)}", []
+    bank.fate = lambda reference: asked.append(reference) or ("refused" if reference.endswith("06/closed") else "ok")
+    payer, forwarder = old.payer(client, bank), old.forward()
+    payer.work("transfers", "no")
+    assert pay("2026-06") == ("finished", "finished") and settle(old, "may") == "FINISHED"
+    eventually(lambda: old.problems("transfer_refused") and len(old.app.keys()) == 1, 60)
+    assert f"a transfer is unpaid: {(refused := f'transfers/settlement/{job}/2026-06/closed')}" in removal().check(NO).err
+    old.ctl("cancel", refused, *WHO).check(YES)
+    eventually(lambda: not old.app.keys(), 60, "the stopped transfer leaves the outbox")
+    payer.stop()
+    forwarder.kill()
+    printed = removal().check(YES)
+    assert "1 cancelled or dismissed transfers stay unpaid" in printed.err
+    old.app.load(printed.out)
+    for command in printed.err.split("\n  leasectl ")[1:]:
+        old.place.ctl(*shlex.split(command))
+    old.place.database.query("UPDATE lease.outbox_source SET seen_at = seen_at - interval '1 hour'")
+    assert old.place.ctl_json("stuck", ok=(YES, NO)) == []
+
+    old.serve(old.app)
+    old.ctl(*(old.app.url if word == "URL" else word for word in shlex.split(snippet("removal.md", "allow"))[1:])).check(YES)
+    old.forward()
+    payer.work("transfers", "no")
+    assert pay("2026-06") == ("already_finished", "already_finished") and pay("2026-07") == ("finished", "finished")
+    assert [settle(old, period) for period in ("may", "june")] == ["ALREADY_FINISHED", "FINISHED"]
+    eventually(lambda: len(bank.received(f"settlement/{job}/2026-07/")) == 3, 60)
+    assert len(asked) == len(set(asked)) == 6

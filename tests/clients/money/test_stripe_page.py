@@ -64,6 +64,12 @@ def retry(shop):
     return work(shop)
 
 
+def test_payment__takes_as_many_requests_as_the_page_says(shop):
+    release(shop)
+    assert work(shop) == "sent"
+    assert len(shop.stripe.requests) == 6, shop.stripe.requests
+
+
 def test_amounts__leave_in_minor_units(shop):
     release(shop, "ann 12.34 currency=USD; ann 5000; bo 0.5; cy 1 currency=CHF")
     assert work(shop) == "sent sent refused refused"

@@ -30,6 +30,7 @@ class Stripe(loopback.Server):
             self.answer(self.server.post, self.path, self.rfile.read(int(self.headers["Content-Length"])).decode())
 
         def answer(self, call, path, fields):
+            self.server.requests.append(path)
             found = call(path.removeprefix("/v1/"), dict(urllib.parse.parse_qsl(fields)), self.headers)
             if found:  # otherwise the answer is lost
                 self.reply(found[0], json.dumps(found[1]))
@@ -38,6 +39,7 @@ class Stripe(loopback.Server):
         super().__init__(self.Handler)
         self.url, self.answers = f"http://127.0.0.1:{self.server_port}", {}
         self.objects, self.closed = {"transfers": [], "payouts": []}, set()
+        self.requests = []
         self.balances = collections.Counter()
         """By account and currency. The platform's account is None."""
         self.faults = collections.defaultdict(list)

@@ -3,7 +3,10 @@
 
 import uuid
 
+import pytest
+
 from leasectl import NO, YES
+from pgbouncer import pgbouncer
 from rotations import await_reading
 from waiting import eventually
 
@@ -99,3 +102,16 @@ def test_forwarder__works_while_its_file_is_ahead_of_the_password(place, shop):
     write("fourth")
     end_sessions()
     await_forwarding(place, shop, "with-a-password-that-it-has-never-used")
+
+
+@pytest.mark.parametrize("shop", ["postgresql"], indirect=True)
+def test_forwarder__knows_a_refused_password_also_in_pgbouncers_words(place, shop):
+    shop.set_up(place)
+    (secret := shop.folder / "app_database").touch(0o600)
+    with pgbouncer(shop.user.database, auth_type="scram-sha-256") as pooled:
+        secret.write_text(pooled.conninfo)
+        shop.user.forwarder(place, app_setup=shop.file, app_database=None, app_database_file=secret)
+        await_forwarding(place, shop, "before")
+        secret.write_text(pooled.conninfo.replace(shop.password, "next"))
+        shop.admin.query("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE usename = %s", shop.login)
+        await_forwarding(place, shop, "during")

@@ -147,14 +147,15 @@ def test_former_login__keeps_its_privileges_only_while_it_is_connected(place, sh
     shop.set_up(place)
     new = shop.add_login(f"new_{shop.tag}")
     shop.edit(shop.login, f"new_{shop.tag}")
+    revoke = ("--revoke", shop.login)
     session = shop.user.session()
-    assert "still connected" in shop.apply(place, by=shop.admin).check(YES).err and listed(place, shop)
+    assert "still connected" in shop.apply(place, *revoke, by=shop.admin).check(YES).err and listed(place, shop)
     session.enqueue(shop.files, "a.png").commit()
     shop.user.ending.close()
     step = {("former login", shop.login): "outdated"}
-    eventually(lambda: other_than_in_place(shop.apply(place, "--check", by=shop.admin).check(NO)) == step)
+    eventually(lambda: other_than_in_place(shop.apply(place, "--check", *revoke, by=shop.admin).check(NO)) == step)
 
-    script = Leasectl.of(place, app_database=shop.owner.url)("apply", shop.file, "--print-sql").check(YES).out
+    script = Leasectl.of(place, app_database=shop.owner.url)("apply", shop.file, "--print-sql", *revoke).check(YES).out
     for _ in range(2):
         shop.run_as_administrator(script)
     assert other_than_in_place(shop.apply(place).check(YES)) == {} and listed(place, shop) == []
@@ -164,12 +165,63 @@ def test_former_login__keeps_its_privileges_only_while_it_is_connected(place, sh
     new.session().enqueue(shop.files, "b.png").commit()
 
 
+def test_second_login__locks_nobody_out_until_the_advice_is_run(place, shop):
+    shop.set_up(place)
+    new = shop.add_login(f"new_{shop.tag}")
+    if not shop.is_mysql:
+        shop.admin.query(f"GRANT {shop.login} TO new_{shop.tag}")
+    shop.edit(shop.login, f"new_{shop.tag}")
+    shop.apply(place, by=shop.admin).check(YES)
+    rows = shop.apply(place, "--check", by=shop.admin).check(YES).json
+    shop.user.session().enqueue(shop.files, "a.png").commit()
+    shop.user.ending.close()
+    assert listed(place, shop) == []
+
+    (advice,) = (shlex.split(row["detail"].partition("run: leasectl")[2]) for row in rows if row["step"] == "former login")
+    ctl = Leasectl.of(place, app_database=shop.admin.url)
+    eventually(lambda: "still connected" not in ctl(*advice).check(YES).err)
+    with pytest.raises((psycopg2.Error, pymysql.Error), match="denied"):
+        shop.user.query("DELETE FROM leasehold_transfer")
+    new.session().enqueue(shop.files, "b.png").commit()
+
+
+@on_postgresql
+def test_rate_for_a_minute__is_set_printed_and_removed(place, shop):
+    for old, new, stored in ("25/s", "90/min", [2, 90]), ("90/min", "3", [3, None]), ("= 3", "= 15/min", [1, 15]):
+        shop.edit(old, new)
+        shop.apply(place).check(YES)
+        assert setting(place, shop.transfers, "ARRAY[rate, rate_per_minute]") == stored
+    assert "rate = 15/min" in shop.apply(place, "--print-file").check(YES).out
+    shop.edit("15/min", "0.25/s")
+    assert "such as 25/s or 15/min" in shop.apply(place).err
+    shop.edit("rate = 0.25/s", "")
+    shop.apply(place).check(YES)
+    assert setting(place, shop.transfers, "ARRAY[rate, rate_per_minute]") == [None, None]
+
+
+def test_outdated_procedure__is_named_until_it_is_replaced(place, shop):
+    def reports():
+        doctor = Leasectl.of(place, app_database=shop.admin.url)("doctor", shop.file).out
+        return ["leasehold_withdraw" in said for said in (shop.apply(place, by=shop.admin).check(YES).err, doctor)]
+
+    if not shop.is_mysql:
+        pytest.skip("an upgrade on PostgreSQL replaces the functions itself")
+    shop.set_up(place)
+    definition = shop.admin.query("SHOW CREATE PROCEDURE leasehold_withdraw")[0][2]
+    shop.admin.query("DROP PROCEDURE leasehold_withdraw")
+    shop.admin.query("\n".join(line for line in definition.splitlines() if "v.kind" not in line))
+    assert reports() == [True, True]
+    shop.admin.query("DROP PROCEDURE leasehold_withdraw")
+    place.ctl("outbox", "install", app_database=shop.admin.url)
+    assert reports() == [False, False]
+
+
 def test_former_login__still_works_in_another_database(place, shop, other):
     other.edit(other.login, shop.login)
     for application in (shop, other):
         application.apply(place, by=application.admin).check(YES)
     shop.edit(shop.login, other.login)
-    assert states(shop.apply(place, by=shop.admin).check(YES))["former login", shop.login] == "done"
+    assert states(shop.apply(place, "--revoke", shop.login, by=shop.admin).check(YES))["former login", shop.login] == "done"
     other.apply(place, "--check", by=other.admin).check(YES)
 
 

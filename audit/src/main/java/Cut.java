@@ -21,7 +21,7 @@ final class Cut {
     }
 
     record Kind(String kind, String mode, String covers, long keepFinalUs, long maxHeld, long cappedAfter,
-                long rate, long budget, long budgetUs) {}
+                long rate, long budget, long budgetUs, long ratePerMinute) {}
 
     record Exception(String type, Set<String> ids, String login, long from, long until) {}
 

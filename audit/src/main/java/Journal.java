@@ -65,9 +65,10 @@ final class Journal {
         });
         cut.server = database.value("SELECT system_identifier || ' timeline ' || timeline FROM lease.server_identity");
         cut.dedupWindowUs = Long.parseLong(database.value("SELECT " + us("dedup_window") + " FROM lease.settings"));
-        database.each("SELECT kind, mode, covers, " + us("keep_final") + ", max_held, capped_after, rate, budget, budget_ms * 1000 FROM lease.kinds",
+        database.each("SELECT kind, mode, covers, " + us("keep_final") + ", max_held, capped_after, rate, budget, budget_ms * 1000, rate_per_minute FROM lease.kinds",
                 row -> cut.kinds.put(row.getString(1), new Cut.Kind(row.getString(1), row.getString(2), row.getString(3), row.getLong(4),
-                        Database.number(row, 5), row.getLong(6), Database.number(row, 7), Database.number(row, 8), row.getLong(9))));
+                        Database.number(row, 5), row.getLong(6), Database.number(row, 7), Database.number(row, 8), row.getLong(9),
+                        Database.number(row, 10))));
         consumed(cut.consumed);
         afterNumbers(cut.afterNumbers);
         losses();

@@ -34,6 +34,7 @@ final class Paces {
     private final Cut cut;
     private final Report report;
     private final Map<String, Window> rates = new HashMap<>();
+    private final Map<String, Window> minutes = new HashMap<>();
     private final Map<String, Window> budgets = new HashMap<>();
     private final Set<String> neverGranted = new HashSet<>();
 
@@ -60,6 +61,9 @@ final class Paces {
         }
         if (kind.rate() != Fact.NONE) {
             judge(row, "rate", kind.rate(), windowOf(rates, row).add(row.at, items, SECOND_US));
+        }
+        if (kind.ratePerMinute() != Fact.NONE) {
+            judge(row, "rate", kind.ratePerMinute(), windowOf(minutes, row).add(row.at, items, 60 * SECOND_US));
         }
         if (isFirst) {
             judge(row, "budget", kind.budget(), windowOf(budgets, row).add(row.at, items, kind.budgetUs()));

@@ -14,7 +14,7 @@ SELECT CASE WHEN s.word = k.kind AND s.word <> 'kind' THEN s.word ELSE s.word ||
          ('attempts', CASE k.mode WHEN 'pool' THEN k.attempts_max::text END, CASE s.word WHEN 'files' THEN '25' ELSE '5' END),
          ('backoff', CASE k.mode WHEN 'pool' THEN k.backoff_base_ms || 'ms' END, '1000ms'),
          ('backoff_max', CASE k.mode WHEN 'pool' THEN k.backoff_max_ms || 'ms' END, '300000ms'),
-         ('rate', k.rate || '/s', NULL),
+         ('rate', coalesce(k.rate_per_minute || '/min', k.rate || '/s'), NULL),
          ('budget', coalesce(k.budget, 0)::text, CASE s.word WHEN 'files' THEN '100000' ELSE '0' END),
          ('budget_interval', k.budget_ms || 'ms', '3600000ms'),
          ('brake_after', k.brake_after::text, CASE s.word WHEN 'kind' THEN '0' ELSE '10' END),

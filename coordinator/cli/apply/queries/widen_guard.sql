@@ -2,8 +2,10 @@
   -- nothing more, so it refuses while there is one. With p_compares, it only sets leasehold.comparison, and the caller rolls back.
   v_path constant text := current_setting('search_path');
   v_key constant text := lease.key_for(p_table, p_type);
-  v_root constant lease.guard_member := lease.member(v_key, 0);
-  v_before constant lease.guard_member[] := ARRAY(SELECT m FROM lease.guard_member m WHERE m.type = v_key);
+  v_is_migrated constant boolean := EXISTS (
+    SELECT FROM lease.side_damage(v_key) d WHERE d.code IN ('table_renamed', 'column_renamed', 'column_dropped'));
+  v_root lease.guard_member := lease.member(v_key, 0);
+  v_before lease.guard_member[];
   v_surplus text;
   v_widened text;
 BEGIN
@@ -11,6 +13,13 @@ BEGIN
     RETURN;
   END IF;
   PERFORM set_config('search_path', 'pg_catalog, pg_temp', true), set_config('jit', 'off', true), lease.assert_registrar();
+  IF v_is_migrated AND p_compares THEN
+    PERFORM lease.adopt_present_names(v_key);
+  ELSIF v_is_migrated THEN
+    PERFORM lease.build_side_guard(v_key);
+  END IF;
+  v_root := lease.member(v_key, 0);
+  v_before := ARRAY(SELECT m FROM lease.guard_member m WHERE m.type = v_key);
   p_columns := coalesce(p_columns, lease.columns_to_guard(p_table, p_reads));
   IF p_columns IS NOT NULL THEN
     PERFORM lease.assert_columns(p_table, p_columns);
@@ -39,7 +48,7 @@ BEGIN
       INSERT INTO lease.guard_member SELECT * FROM unnest(v_before) b WHERE b.no > 0;
     END;
     PERFORM set_config('leasehold.comparison', jsonb_agg(c)::text, true)
-       FROM (SELECT 'widened', v_widened
+       FROM (SELECT 'widened', coalesce(v_widened, CASE WHEN v_is_migrated THEN v_root.table_name || ', which a migration has changed' END)
              UNION SELECT 'surplus', v_surplus
              UNION SELECT 'wanted', m.relation::text FROM lease.guard_member m WHERE m.type = v_key
              UNION SELECT 'unwanted', b.relation::text FROM unnest(v_before) b JOIN pg_class t ON t.oid = b.relation

@@ -1,0 +1,3 @@
+-- A script cannot raise an error of its own, so a refusal appears as the name of an unknown column.
+SET @leasehold_sql = IF(@leasehold_refusal = '', 'DO 0', CONCAT('DO `nothing is removed: ', @leasehold_refusal, '`'));
+PREPARE leasehold_statement FROM @leasehold_sql;

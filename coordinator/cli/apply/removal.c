@@ -1,0 +1,242 @@
+/* See removal.h. The script repeats the checks of the application's database, because it may be run much later. */
+#include "coordinator/cli/apply/removal.h"
+
+#include "coordinator/cli/appdb/app_job.h"
+#include "coordinator/cli/appdb/app_privileges.h"
+#include "coordinator/cli/apply/scripts.h"
+#include "coordinator/cli/apply/setup_query.h"
+#include "coordinator/cli/cli_query.h"
+#include "coordinator/report/text.h"
+
+#include <string.h>
+
+/* The columns of apply/removal_facts.sql. */
+enum { OPEN_TRANSFER, DROPPED_TRANSFERS, NEIGHBOR };
+
+struct removal {
+    struct plan *plan;
+    bool is_mysql, drops_records;
+    struct db_result *facts; /* NULL without the coordinator's database */
+    struct buf checks;       /* the arguments of COALESCE, each followed by a comma */
+    struct buf drops;        /* of MySQL's triggers and procedures, which no procedure can drop */
+    struct error error;
+    size_t refusals;
+};
+
+static bool query(struct removal *removal, const char *sql, const struct app_reader *reader) {
+    return app_job_query(removal->plan->db, sql, NULL, 0, reader, &removal->error);
+}
+
+static bool lacks_table(const struct removal *removal) {
+    return strcmp(removal->error.code, "42P01") == 0;
+}
+
+static void append_kinds(const struct removal *removal, enum setup_type type, struct buf *list) {
+    const struct setup_file *file = &removal->plan->file;
+    for (const struct setup_section *one = file->sections; one < file->sections + file->count; one++)
+        if (one->type == type)
+            buf_appendf(list, ",%s,", one->name);
+}
+
+/* ---- the checks ---- */
+
+static void refuse(struct removal *removal, const char *cause, const char *subject, const char *remedy) {
+    (void)cli_fail(removal->plan->cli, CLI_NO, remedy, "%s: %s", cause, subject);
+    removal->refusals++;
+}
+
+/* The query returns the name of something that must not be lost. A table that does not exist has nothing. */
+static bool check(struct removal *removal, const char *cause, const char *remedy, const char *sql) {
+    struct buf found = BUF_INIT;
+    bool is_ok = query(removal, sql, &(struct app_reader){step_list_rows, &found});
+    if (found.size > 0)
+        refuse(removal, cause, buf_text(&found), remedy);
+    if (is_ok)
+        buf_appendf(&removal->checks, "\n  CASE WHEN (%s) IS NOT NULL\n       THEN '%s' END,", sql, cause);
+    buf_release(&found);
+    return is_ok || lacks_table(removal);
+}
+
+#define PAY_FIRST "wait until it is sent, resolve it as 'leasectl stuck' advises, or cancel it if nobody is to be paid"
+#define SHARED "if that is this application's, add it to the file. Another application needs the set-up, so then remove only your guards, with 'leasectl guard remove'"
+
+static bool check_coordinator(struct removal *removal) {
+    struct plan *plan = removal->plan;
+    struct buf kinds = BUF_INIT;
+    append_kinds(removal, SETUP_TRANSFERS, &kinds);
+    const char *const parameters[] = {buf_text(&kinds), setup_file_get(&plan->file, "name"), plan->database.text, NULL};
+    bool is_ok = setup_query(plan->coordinator, cli_query("apply/removal_facts"), parameters, &removal->facts, &removal->error);
+    buf_release(&kinds);
+    if (!is_ok)
+        return false;
+    const char *transfer = db_text(removal->facts, 0, OPEN_TRANSFER, NULL);
+    const char *neighbor = db_text(removal->facts, 0, NEIGHBOR, NULL);
+    if (*transfer != '\0')
+        refuse(removal, "a transfer is unpaid", transfer, PAY_FIRST);
+    if (*neighbor != '\0' && removal->drops_records)
+        refuse(removal, "the records also belong to another application", neighbor, "leave --drop-records out");
+    return true;
+}
+
+static const char *count_dropped(const struct removal *removal) {
+    return removal->facts != NULL ? db_text(removal->facts, 0, DROPPED_TRANSFERS, NULL) : "0";
+}
+
+/* Only the coordinator knows that an operator has stopped a transfer, whose record then stays unsent. */
+static bool check_records(struct removal *removal) {
+    struct buf unpaid = BUF_INIT;
+    buf_appendf(&unpaid, "SELECT MIN(CONCAT(run, '/', payee)) FROM leasehold_transfer WHERE state <> 'sent' AND amount <> '0' HAVING COUNT(*) > %s",
+                count_dropped(removal));
+    bool is_ok = check(removal, "a period is running or unfinished", "let its job finish it, or close it with 'leasectl close'",
+                       "SELECT MIN(run) FROM leasehold_job WHERE part = '' AND state IN ('working', 'mixed')") &&
+                 check(removal, "a transfer is not recorded as sent", PAY_FIRST, buf_text(&unpaid));
+    buf_release(&unpaid);
+    return is_ok;
+}
+
+/* A deletion that still waits for its delay is no obstacle, because its file simply stays. */
+static bool check_outbox(struct removal *removal) {
+    const char *table = removal->is_mysql ? "leasehold_outbox" : "lease_outbox.item";
+    struct buf files = BUF_INIT, quarantined = BUF_INIT, open = BUF_INIT;
+    append_kinds(removal, SETUP_FILES, &files);
+    buf_appendf(&quarantined, "SELECT MIN(name) FROM %s WHERE CONCAT_WS('', payload, next_payload) LIKE '%%leasehold.purge%%'", table);
+    buf_appendf(&open, "SELECT MIN(name) FROM %s WHERE serial > 0 OR POSITION(CONCAT(',', kind, ',') IN '%s') = 0", table, buf_text(&files));
+    bool is_ok = check(removal, "a file is in quarantine", "let the worker purge it; docs/operating/removal.md says how to end the quarantine early", buf_text(&quarantined)) &&
+                 check(removal, "the outbox has work that is not done", "keep the forwarder and the workers running, and see 'leasectl stuck --app-database URL'", buf_text(&open));
+    buf_release(&files);
+    buf_release(&quarantined);
+    buf_release(&open);
+    return is_ok;
+}
+
+static const char *select_of(const char *name) {
+    return strstr(cli_query(name), "SELECT");
+}
+
+static bool check_database(struct removal *removal) {
+    const struct plan *plan = removal->plan;
+    const char *pins = removal->is_mysql ? "SELECT MIN(p.run) FROM lease_guard.intact_pins p JOIN lease_guard.pin_home h USING (fence) "
+                                           "WHERE h.home = DATABASE() AND p.until > UTC_TIMESTAMP(6)"
+                                         : "SELECT min(run) FROM lease_guard.pinned";
+    for (const struct step *step = plan->steps; step < plan->steps + plan->count; step++)
+        refuse(removal, "the database also serves what the file lacks", step->subject, SHARED);
+    return check_records(removal) && check_outbox(removal) &&
+           (!setup_file_has_guard(&plan->file) || check(removal, "a run is in progress", "wait for its end", pins)) &&
+           check(removal, "your own SQL calls Leasehold", "take that call out, or the writes that reach it will fail",
+                 select_of(removal->is_mysql ? "apply/removal_callers_mysql" : "apply/removal_callers")) &&
+           (removal->is_mysql || check(removal, "a coordinator or a second application is in this database",
+                                       "it needs the set-up, so remove only your guards, with 'leasectl guard remove'", select_of("apply/removal_sharers")));
+}
+
+/* ---- the script ---- */
+
+static void add_statement(void *script, const struct app_row *row) {
+    buf_appendf(script, "%s;\n", row->values[0]);
+}
+
+/* The login that prints the script may not see every trigger. */
+static bool list_mysql_drops(struct removal *removal) {
+    const char *sql = select_of("apply/removal_drops_mysql");
+    size_t count = 0;
+    if (!query(removal, sql, &(struct app_reader){add_statement, &removal->drops}))
+        return false;
+    for (const char *at = buf_text(&removal->drops); *at != '\0'; at++)
+        count += *at == '\n';
+    buf_appendf(&removal->checks, "\n  CASE WHEN (SELECT COUNT(*) FROM (%s) d) > %zu\n       THEN 'print this script again, as the owner of the tables' END,", sql, count);
+    return true;
+}
+
+static void append_settings(const struct removal *removal, struct buf *sql) {
+    const struct plan *plan = removal->plan;
+    const char *login = setup_file_get(&plan->file, "login"), *forwarder = setup_file_forwarder(&plan->file);
+    struct buf first = BUF_INIT, second = BUF_INIT;
+    app_privileges_append_grantee(plan->dialect, login != NULL ? login : "", &first);
+    app_privileges_append_grantee(plan->dialect, forwarder != NULL ? forwarder : "", &second);
+    const char *const values[] = {buf_text(&first), buf_text(&second), removal->drops_records ? "1" : "0"};
+    app_db_append_statement(plan->db,
+                            removal->is_mysql ? "SET @leasehold_login = $1, @leasehold_forwarder = $2, @leasehold_drops_records = $3;\n"
+                                              : "SET LOCAL leasehold.login = $1;\nSET LOCAL leasehold.forwarder = $2;\nSET LOCAL leasehold.drops_records = $3;\n",
+                            values, 3, sql);
+    buf_release(&first);
+    buf_release(&second);
+}
+
+/* A script that is loaded into another database must not remove that one's set-up. */
+static bool add_place_check(struct removal *removal) {
+    const char *sql = removal->is_mysql ? "SELECT HEX(DATABASE())" : "SELECT encode(convert_to(current_database(), 'UTF8'), 'hex')";
+    struct buf name = BUF_INIT;
+    bool is_ok = query(removal, sql, &(struct app_reader){step_list_rows, &name});
+    buf_appendf(&removal->checks, "\n  CASE WHEN (%s) <> '%s' THEN 'this script is for another database' END,", sql, buf_text(&name));
+    buf_release(&name);
+    return is_ok;
+}
+
+static bool append_script(struct removal *removal, struct buf *sql) {
+    buf_appendf(sql, "-- Removes Leasehold from the database of %s, and %s the records of jobs and payments.\n"
+                     "-- Stop the application's jobs, workers and forwarder. Then run it as an administrator:\n--   %s\n\n",
+                setup_file_get(&removal->plan->file, "name"), removal->drops_records ? "DELETES" : "keeps", script_get_command(removal->plan));
+    if (removal->is_mysql) {
+        buf_append_text(sql, "SET NAMES utf8mb4;\nSET lock_wait_timeout = 3;\n");
+        append_settings(removal, sql);
+        buf_appendf(sql, "SET @leasehold_refusal = COALESCE(%s '');\n%s\n%s\n%s", buf_text(&removal->checks),
+                    cli_query("apply/removal_refuse_mysql"), buf_text(&removal->drops), cli_query("apply/removal_mysql"));
+        return true;
+    }
+    buf_append_text(sql, "BEGIN ISOLATION LEVEL READ COMMITTED;\nSET LOCAL lock_timeout = '3s';\nSET LOCAL client_min_messages = warning;\n");
+    if (!query(removal, "SELECT 'SET LOCAL search_path = ' || string_agg(quote_ident(s), ', ') FROM unnest(current_schemas(true)) s",
+               &(struct app_reader){add_statement, sql}))
+        return false;
+    append_settings(removal, sql);
+    buf_appendf(sql, "SELECT set_config('leasehold.refusal', coalesce(%s ''), true) AS refusal;\n\n%sCOMMIT;\n", buf_text(&removal->checks), cli_query("apply/removal"));
+    return true;
+}
+
+/* ---- what is left to do ---- */
+
+static void add_retirement(void *commands, const struct app_row *row) {
+    buf_append_text(commands, "\n  leasectl retire ");
+    text_append_shell_word(commands, row->values[0]);
+    buf_append_text(commands, " --actor NAME --reason TEXT");
+}
+
+static bool append_commands(struct removal *removal, struct buf *commands) {
+    const struct setup_file *file = &removal->plan->file;
+    const char *jobs = removal->is_mysql
+        ? "SELECT DISTINCT SUBSTRING_INDEX(run, '/', 2) FROM leasehold_job WHERE run NOT LIKE '%/~%' ORDER BY 1"
+        : "SELECT DISTINCT substring(run FROM '^[^/]*/?[^/]*') FROM leasehold_job WHERE run NOT LIKE '%/~%' ORDER BY 1";
+    for (const struct setup_section *one = file->sections; one < file->sections + file->count; one++)
+        if (setup_section_is_queue(one))
+            buf_appendf(commands, "\n  leasectl kind set %s --outbox-of ''", one->name);
+    buf_appendf(commands, "\n  leasectl apply --dismiss %s", setup_file_get(file, "name"));
+    return query(removal, jobs, &(struct app_reader){add_retirement, commands}) || lacks_table(removal);
+}
+
+static enum cli_exit print(struct removal *removal) {
+    struct cli *cli = removal->plan->cli;
+    struct buf sql = BUF_INIT, commands = BUF_INIT;
+    bool is_ok = (!removal->is_mysql || list_mysql_drops(removal)) && append_script(removal, &sql) && append_commands(removal, &commands);
+    if (is_ok) {
+        fputs(buf_text(&sql), cli->out);
+        if (strcmp(count_dropped(removal), "0") != 0)
+            cli_note(cli, "warning: %s cancelled or dismissed transfers stay unpaid; 'leasectl transfer ls' names them", count_dropped(removal));
+        fprintf(cli->err, "After the script, tell the coordinator to expect nothing more of this application:%s\n", buf_text(&commands));
+    }
+    buf_release(&sql);
+    buf_release(&commands);
+    return is_ok ? CLI_YES : app_db_fail(cli, &removal->error);
+}
+
+enum cli_exit removal_print(struct plan *plan, bool drops_records) {
+    struct removal removal = {.plan = plan, .is_mysql = plan->dialect == APP_MYSQL, .drops_records = drops_records};
+    enum cli_exit code = CLI_NO;
+    if (plan->coordinator != NULL && !check_coordinator(&removal))
+        code = cli_fail_with(plan->cli, &removal.error);
+    else if (!add_place_check(&removal) || !check_database(&removal))
+        code = app_db_fail(plan->cli, &removal.error);
+    else if (removal.refusals == 0)
+        code = print(&removal);
+    db_result_free(removal.facts);
+    buf_release(&removal.checks);
+    buf_release(&removal.drops);
+    return code;
+}

@@ -1,0 +1,64 @@
+# ctest: LABEL kafka,sanitize,slow TIMEOUT 900 TAKES 120
+"""An ordinary migration changes a guarded table, and the owner repairs the guard as the manual says."""
+
+import secrets
+import subprocess
+
+import psycopg2
+import pymysql
+import pytest
+
+from leasectl import NO, PERMISSION, YES, Leasectl
+from waiting import eventually
+
+COLUMNS = "columns = rate, memo"
+# For each migration: its statement, the edit of the set-up file, and an edit that the guard must reject afterwards.
+MIGRATIONS = {
+    "rename column": ("contract RENAME COLUMN rate TO pct", (COLUMNS, "columns = pct, memo"), "contract SET pct"),
+    "retype column": ("contract ALTER rate TYPE decimal(7, 2)", None, "contract SET rate"),
+    "drop column": ("contract DROP memo", (COLUMNS, "columns = rate"), "contract SET rate"),
+    "rename table": ("contract RENAME TO deal", (COLUMNS, f"{COLUMNS}\ntable = deal"), "deal SET rate"),
+    "rename child": ("share RENAME TO part", ("child = share", "child = part"), "part SET pct"),
+    "rename column of child": ("share RENAME COLUMN pct TO part", None, "share SET part"),
+    "rename key": ("share RENAME COLUMN contract_id TO deal_id", None, "share SET pct"),
+}
+
+
+def run_over_contract(shop, *command):
+    return ["run", f"settlement/{shop.name}-{secrets.token_hex(2)}", "--resource", "contract/1", "--", *command]
+
+
+def damage(place, shop):
+    return place.ctl_json("stuck", "--problem", "guard", app_database=shop.user.url, ok=(YES, NO))
+
+
+def assert_rejected_during_a_run(place, shop, statement):
+    began, may_end = shop.folder / "began", shop.folder / "may-end"
+    words = run_over_contract(shop, "sh", "-c", 'touch "$0"; until [ -e "$1" ]; do sleep 0.1; done', began, may_end)
+    environment = place.environment(app_database=shop.user.url) | {"PATH": "/usr/bin:/bin"}
+    with subprocess.Popen([place.program("leasectl"), *words], env=environment) as run:
+        try:
+            eventually(lambda: began.exists() or run.poll() is not None, 60)
+            with pytest.raises((psycopg2.Error, pymysql.Error), match=shop.name):
+                shop.owner.query(statement)
+        finally:
+            may_end.touch()
+
+
+@pytest.mark.parametrize("migration", MIGRATIONS)
+def test_migration__is_reported_if_it_stops_starts_and_apply_repairs_it(place, shop, migration):
+    statement, edit, rejected = MIGRATIONS[migration]
+    shop.owner.query("INSERT INTO share VALUES (1, 1, 50)")
+    shop.edit("child = share", f"child = share\n{COLUMNS}")
+    shop.set_up(place)
+    shop.owner.query("ALTER TABLE " + (statement.replace("ALTER rate TYPE", "MODIFY rate") if shop.is_mysql else statement))
+    start = Leasectl.of(place, app_database=shop.user.url)(*run_over_contract(shop, "/bin/true"))
+    assert bool(damage(place, shop)) == (start.code != YES), start
+
+    if edit:
+        shop.edit(*edit)
+    if shop.apply(place).code == PERMISSION:
+        shop.run_as_administrator(shop.script.read_text(encoding="utf-8"))
+    shop.apply(place, "--check").check(YES)
+    assert damage(place, shop) == []
+    assert_rejected_during_a_run(place, shop, f"UPDATE {rejected} = 7 WHERE id = 1")
