@@ -15,7 +15,7 @@ option(LEASE_SANITIZE "Build with the address and undefined-behaviour sanitizers
 option(LEASE_SANITIZE_THREADS "Build with the thread sanitizer" OFF)
 option(LEASE_FUZZ "Build the fuzz targets for libFuzzer, with sanitizers (clang; ./dev fuzz)" OFF)
 option(LEASE_TESTS "Build the tests" ON)
-option(LEASE_SYSTEM_TESTS "Also add the tests that need servers, which ./dev provides" OFF)
+option(LEASE_SYSTEM_TESTS "Also build the programs of the tests that need servers, which ./dev provides" OFF)
 option(LEASE_PACKAGES "Make Debian packages of it (./dev package)" OFF)
 
 if(LEASE_PACKAGES)

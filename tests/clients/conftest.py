@@ -1,11 +1,11 @@
-"""One audited system per file or group, and probes that use it through each client."""
+"""One audited system per file or worker, and probes that use it through each client."""
 
 import pathlib
 import secrets
 
 import pytest
 
-from audited import audited_place, file_or_group
+from audited import audited_place, file_or_worker
 from maven import install_client
 from mirror import Mirror
 from services import Services
@@ -13,12 +13,12 @@ from services import Services
 HERE = pathlib.Path(__file__).resolve().parent
 
 
-@pytest.fixture(scope=file_or_group)
-def place(request, postgres, kafka, build):
+@pytest.fixture(scope=file_or_worker)
+def place(request, kafka, build):
     gate = [(HERE.parents[1] / "sql/gate/gate.sql").read_text(encoding="utf-8")]
     grants = ("USAGE ON", "SELECT ON ALL TABLES IN", "SELECT ON ALL SEQUENCES IN")
     gate += [f"GRANT {grant} SCHEMA lease_gate TO lease_reader" for grant in grants]
-    with audited_place(request, postgres, kafka, build, "clients", gate) as place:
+    with audited_place(request, kafka, build, "clients", gate) as place:
         yield place
 
 

@@ -1,4 +1,3 @@
-# ctest: LABEL hosting,slow TIMEOUT 900 TAKES 90
 """The profiles `app` and `backup` of docker-compose.yml, without a container engine."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL hosting,slow TIMEOUT 900 TAKES 120
 """The parts of docker-compose.yml that run without a container engine."""
 
 import contextlib

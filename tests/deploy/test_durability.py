@@ -1,4 +1,3 @@
-# ctest: LABEL hosting TIMEOUT 600 TAKES 15
 """Server settings and restrictions that affect durability and failover detection."""
 
 import os

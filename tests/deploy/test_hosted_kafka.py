@@ -1,4 +1,3 @@
-# ctest: LABEL hosting,long TIMEOUT 600 TAKES 60
 """A broker with SASL over TLS, ACLs and a topic policy: every program names the reason why it is turned away."""
 
 import concurrent.futures
@@ -20,6 +19,8 @@ from stage import Stage
 from system import temporary_folder
 from waiting import eventually
 from workers import LeaseWorker
+
+pytestmark = pytest.mark.long
 
 HERE = pathlib.Path(__file__).resolve().parent
 PASSWORD = secrets.token_hex(16)

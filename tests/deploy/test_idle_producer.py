@@ -1,4 +1,3 @@
-# ctest: LABEL hosting,long TIMEOUT 600 TAKES 30
 """A broker forgets an idle producer and then accepts any sequence number, so a record can overtake a refused one."""
 
 import pytest
@@ -7,6 +6,8 @@ from kafka import Kafka
 from stage import Stage
 from system import temporary_folder
 from waiting import pause
+
+pytestmark = pytest.mark.long
 
 
 @pytest.fixture(scope="module")

@@ -1,4 +1,3 @@
-# ctest: LABEL hosting,slow TIMEOUT 600 TAKES 20
 """Installing and restoring on PostgreSQL 17 without a superuser."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL hosting,slow TIMEOUT 600 TAKES 70
 """OAUTHBEARER tokens from a command or a file, on a broker that closes each connection when its token expires."""
 
 import base64

@@ -1,4 +1,3 @@
-# ctest: LABEL hosting,slow TIMEOUT 600 TAKES 20
 """Behind PgBouncer every program either works and leaves the session as it was, or refuses the pool mode by name."""
 
 import psycopg2

@@ -1,4 +1,3 @@
-# ctest: LABEL hosting TIMEOUT 600 TAKES 10
 """A publication FOR ALL TABLES, which Debezium creates by default, needs a replica identity on every table."""
 
 import pytest

@@ -1,10 +1,8 @@
-# ctest: LABEL hosting TIMEOUT 600 TAKES 30
 """Work that waits for a missing worker, coordinator or topic is reported."""
 
 import contextlib
 
 import psycopg2
-import pytest
 from confluent_kafka.admin import NewPartitions
 
 from console import Console
@@ -96,7 +94,6 @@ def test_halted_partitions_are_shown_first_until_the_topic_is_accepted(small_pla
     eventually(lambda: shown(place, stage) == ["paused"], 120)
 
 
-@pytest.mark.slow
 def test_failed_checks_late_renewals_stale_holders_and_a_failed_poll_are_shown(small_place):
     place = small_place
     stage = Stage(place, console=f"127.0.0.1:{free_port()}", survey_interval_ms=100)

@@ -1,4 +1,3 @@
-# ctest: LABEL hosting,slow TIMEOUT 600 TAKES 40
 """A host that enables unclean leader election by default, and forbids some topic settings without saying which."""
 
 import contextlib

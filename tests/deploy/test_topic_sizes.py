@@ -1,4 +1,3 @@
-# ctest: LABEL hosting,slow TIMEOUT 600 TAKES 30
 """Topics created by hand store records as the producer compressed them, and may take less than a dead letter."""
 
 from confluent_kafka import Producer

@@ -1,4 +1,3 @@
-# ctest: LABEL fault,slow TIMEOUT 600 TAKES 130 BUSY
 """The coordinator is killed with SIGKILL at every named point between consume and acknowledge, twice each, under a mixed
 load of 100,000 commands, and started again. Afterwards every message has one answer, every answer is published once, and
 all other books balance. A short form kills it only around a commit."""
@@ -6,6 +5,8 @@ import itertools
 import json
 import os
 import random
+
+import pytest
 
 import books
 from load import Load
@@ -57,6 +58,7 @@ def test_killed_at_every_point__the_books_balance(place):
     kill_under_load(place, POINTS, ROUNDS, COMMANDS)
 
 
+@pytest.mark.default
 def test_killed_around_a_commit__the_books_balance(small_place):
     kill_under_load(small_place, AROUND_A_COMMIT, 1, 4000)
 

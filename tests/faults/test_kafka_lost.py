@@ -1,4 +1,3 @@
-# ctest: LABEL fault TIMEOUT 900 TAKES 200
 """Kafka loses lease.state, or everything. A topic gate that took an empty or partial topic for the whole state would
 admit a holder that the coordinator calls stale."""
 
@@ -126,7 +125,6 @@ def test_new_topics__no_gate_admits_until_the_state_is_rebuilt(place, stack):
     assert found.code == 0 and "before Kafka lost it" in found.text, found
 
 
-@pytest.mark.slow
 def test_empty_broker__running_coordinators_and_gates_recover_at_the_defaults(own_place, stack):
     scene = Scene(own_place, stack, session_timeout_ms=None)
     place, running, cut_off = scene.place, scene.gate().wait_ready(), scene.gate().wait_ready()
@@ -173,7 +171,6 @@ def expire_beginning(place):
     eventually(lambda: delete_records(place.kafka.brokers, name, 1, 2) == 2, 30)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("harm", [recreate, expire_beginning])
 @pytest.mark.parametrize("is_running", [True, False], ids=["running", "stopped"])
 def test_lost_records__are_noticed_and_rebuilt(small_place, stack, harm, is_running):
@@ -195,7 +192,6 @@ def test_lost_records__are_noticed_and_rebuilt(small_place, stack, harm, is_runn
     eventually(lambda: running.poll() and verdicts(running, [scene.held]) == {"stale"}, 60)
 
 
-@pytest.mark.slow
 def test_more_partitions__a_running_gate_reads_them(small_place, stack):
     scene = Scene(small_place, stack)
     place, running = scene.place, scene.gate().wait_ready()
@@ -212,7 +208,6 @@ def test_more_partitions__a_running_gate_reads_them(small_place, stack):
     eventually(lambda: running.poll() and verdicts(running, [scene.held]) == {"stale"}, 60)
 
 
-@pytest.mark.slow
 def test_intact_topic__is_not_rebuilt_after_compaction_or_a_restart(small_place, stack):
     scene = Scene(small_place, stack)
     compacted_state(scene.place)
@@ -224,7 +219,6 @@ def test_intact_topic__is_not_rebuilt_after_compaction_or_a_restart(small_place,
     assert scene.place.database.query("SELECT rebuild, is_loss FROM lease.state_rebuilds") == [(scene.rebuild, False)]
 
 
-@pytest.mark.slow
 def test_large_state__is_continued_by_successors_while_commands_are_decided(small_place, stack):
     count = 60000
     scene = Scene(small_place, stack, relay_batch=100)
@@ -260,7 +254,6 @@ def test_large_state__is_continued_by_successors_while_commands_are_decided(smal
     assert found.code == 0, found
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("commit", release.since("0.1.0"))
 def test_released_gate__judges_rightly_on_a_rebuilt_topic(small_place, stack, commit):
     source, build, program = release.source(commit), release.build(commit), f"{small_place.folder}/gate_process"
@@ -275,7 +268,6 @@ def test_released_gate__judges_rightly_on_a_rebuilt_topic(small_place, stack, co
     scene.check(scene.gate(program=program))
 
 
-@pytest.mark.slow
 def test_upgrade__fills_a_topic_that_was_lost_under_the_last_release(bare_place, stack):
     old = release.view_of(bare_place, release.LATEST).prepare()
     stage = Stage(old, database=old.database.conninfo)

@@ -1,4 +1,3 @@
-# ctest: LABEL fault,slow TIMEOUT 600 TAKES 20 ALONE
 """A settlement over a million contracts, covered bit by bit, while others go on working.
 
 What would go wrong: a cover that costs more the more is covered already; a renewal or a finish that touches each row; covers
@@ -10,9 +9,13 @@ import statistics
 import threading
 import time
 
+import pytest
+
 import speed
 from stage import Stage
 from waiting import eventually
+
+pytestmark = pytest.mark.alone
 
 RESOURCES = int(os.environ.get("LEASE_TEST_RESOURCES", "1000000"))
 COVER = 8000                # resources of one message: about 180 KB, below the cap of a value

@@ -1,4 +1,3 @@
-# ctest: LABEL fault,slow TIMEOUT 1800 TAKES 35
 """The machine fails under a coordinator: an allocation, a send or receive, the disk of its log, descriptors, the database's clock; and signals come
 at bad moments. It either goes on, or ends with a word about it, and its successor goes on; every message has one answer.
 

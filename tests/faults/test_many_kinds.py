@@ -1,10 +1,13 @@
-# ctest: LABEL fault,slow TIMEOUT 900 TAKES 90 ALONE
 """The most kinds that a deployment may have, with 12 partitions each, at default settings."""
 
 import time
 
+import pytest
+
 from client_probes import ClientProbes
 from waiting import eventually
+
+pytestmark = pytest.mark.alone
 
 KINDS = 100
 PARTITIONS = 12 * (KINDS + 1)

@@ -1,4 +1,3 @@
-# ctest: LABEL fault TIMEOUT 300
 """A server that is in order and refuses all the same: it has no connection left, or it ends a transaction to break a deadlock. Both pass, and nothing is lost."""
 import psycopg2.extensions
 

@@ -1,4 +1,3 @@
-# ctest: LABEL fault,slow TIMEOUT 900 TAKES 200
 """Input partitions that no coordinator reads, although each one runs and reports no error."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL fault,slow TIMEOUT 400
 """A trigger of a guarded table that spoils the coordinator's connection, or leaves something for its commit: the start that fired it is answered, and nobody else notices."""
 import pytest
 

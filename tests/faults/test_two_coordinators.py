@@ -1,4 +1,3 @@
-# ctest: LABEL fault,slow TIMEOUT 900 TAKES 110 BUSY
 """Two coordinators in one group, under a mixed load.
 
 The race: Kafka says who reads a partition, PostgreSQL decides. A process that was stopped past its session wakes up with a batch

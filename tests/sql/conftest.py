@@ -72,7 +72,3 @@ def fixture_undone_lane(module_lane):
     """A lane whose transactions are all rolled back at the end: quick, for tests that need no second lane."""
     yield module_lane
     module_lane.undo()
-
-
-def pytest_addoption(parser):
-    parser.addoption("--print-transitions", action="store_true", help="print lease.transitions as transitions.txt has it")

@@ -1,10 +1,13 @@
-# ctest: LABEL sql TIMEOUT 120 TAKES 3
 """What the adoption of one application's database means for another's."""
 
 import pathlib
 import re
 
+import pytest
+
 from rules import start
+
+pytestmark = pytest.mark.default
 
 ISSUED = pathlib.Path(__file__).resolve().parents[2] / "coordinator/cli/apply/queries/issued.sql"
 

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 20
 """Answers that the table of transitions has no room for: moments, tokens, amounts, what stands in the way, what is kept."""
 import uuid
 
@@ -7,6 +6,8 @@ import pytest
 
 from rules import Grant, claim, command, moment, request, spent, start
 import speed
+
+pytestmark = pytest.mark.default
 
 MICROSECOND = 1e-6
 

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 20
 """Frequent queries do not read the whole backlog."""
 
 import pathlib
@@ -59,6 +58,7 @@ def test_batch_claim__does_not_read_all_expired_items(lane):
     assert lane.value("SELECT count(*) FROM lease.leases WHERE holder = 'w'") == 2
 
 
+@pytest.mark.default
 @pytest.mark.parametrize("earlier_state", ["finished", "dead"])
 def test_dead_items__that_the_statistics_miss_are_not_compared_with_each_other(new_lane, earlier_state):
     lane = new_lane()

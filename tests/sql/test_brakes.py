@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 6
 """Rate, budget and brake with bundles; items that kill their workers; dead items. The model has single items."""
 
 import collections
@@ -48,7 +47,7 @@ ANSWERS = {
 }
 
 
-@pytest.mark.parametrize("answer", [pytest.param(name, marks=pytest.mark.slow) for name in ANSWERS])
+@pytest.mark.parametrize("answer", ANSWERS)
 @pytest.mark.parametrize("items", [1, 1000])
 def test_an_hours_outage__gets_fewer_calls_and_kills_nothing(lane, answer, items):
     configure(lane, bundle_max=1000, attempts_max=5 if answer == "later" else 25)

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 20
 """Bundles: examples, and random commands against a model that knows only items."""
 
 import dataclasses
@@ -273,7 +272,7 @@ def is_split(lane, grant):
     return lane.lease(KIND, grant.subject)["state"] == "cancelled"
 
 
-@pytest.mark.parametrize("steps", [200, pytest.param(500, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("steps", [200, 500])
 def test_random_commands__do_to_each_item_what_the_model_does(lane, steps):
     seed = int(os.environ.get("LEASE_TEST_SEED", random.randrange(2**32)))
     print("LEASE_TEST_SEED", seed)

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 3
 """What the coordinator knows of a job's calendar: the periods that are owed, reported on, closed or reopened."""
 
 from pathlib import Path
@@ -7,6 +6,8 @@ import pytest
 
 from calendar_commands import LAST, MIDDLE, OLD, act, month, period, report
 from rules import command, resolve, start
+
+pytestmark = pytest.mark.default
 
 TABLE = Path(__file__).parents[1] / "clients" / "rules" / "calendars.txt"
 RULES = [[cell.strip() for cell in line.split("|")] for line in TABLE.read_text().splitlines() if line[0] != "#"]

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 5
 """max_held through races, queues and bundles. The reference model covers single commands and expiries."""
 
 import itertools
@@ -7,6 +6,8 @@ import pytest
 
 from bundle_commands import KIND, bulk, finish, opt_in, states, take
 from rules import Meanwhile, claim, command, moment, request, start, waits_for_a_lock
+
+pytestmark = pytest.mark.default
 
 
 def cap(lane, kind, most):

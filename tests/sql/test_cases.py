@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 20
 """What only people can decide: work from before fencing, and runs whose holder fell silent; listed with what is known of it, and resolved."""
 import json
 

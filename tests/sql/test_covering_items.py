@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 20
 """Cleaning a file up and writing it exclude each other: both leases cover the resource file/<id>, whoever comes first.
 
 The race: cleanup looks whether anybody writes the file, sees nobody, and a writer obtains its lease before the file is deleted. Here

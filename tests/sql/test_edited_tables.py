@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 240 TAKES 18
 """Tables that take edits by message: which can, what becomes of strangers' code in them, and what is left when a guard is repaired or taken away."""
 import json
 

@@ -1,4 +1,3 @@
-# ctest: LABEL sql,slow TIMEOUT 90 TAKES 30 BUSY
 """Edits by message: made at once where the row is free, otherwise parked, and made in their order when the lease has ended."""
 import json
 

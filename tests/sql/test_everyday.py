@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300
 """Generations, cancel, retry, pause, enqueue and bulk requests."""
 
 import json

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 60
 """The basis that holders report: digests, commits and pins."""
 
 import json

@@ -1,4 +1,3 @@
-# ctest: LABEL sql,slow TIMEOUT 60 TAKES 10 BUSY
 """Exceptions from the guard: an operator lets one login edit some rows for a while, with a reason; the journal and the run are told."""
 import psycopg2
 import pytest

@@ -1,9 +1,10 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 20
 """The fences of a resource only rise, whatever grants it: what is behind a gate would refuse a lower one. And no grant begins
 before the one before it has ended."""
 import pytest
 
 from rules import Meanwhile, claim, request, start, waits_for_a_lock
+
+pytestmark = pytest.mark.default
 
 
 @pytest.mark.parametrize("how", ["finish", "lapse", "reaped", "purged"])

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 3
 """Each finding of a period is listed with its own code and choices."""
 
 import json
@@ -8,6 +7,8 @@ import pytest
 from calendar_commands import LAST, MIDDLE, OLD, act, period, report
 from pages import ROOT
 from rules import command, start
+
+pytestmark = pytest.mark.default
 
 BLIND, LATE = "it started over [blind_start_over]", "the sales have changed since [late_rows]"
 APPROVAL = {"code": "waiting", "why": "the result is not approved [awaiting_approval]"}

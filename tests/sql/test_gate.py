@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 20
 """The SQL gate by itself: the rule as a table, its forms against each other and against a second statement of the rule, errors,
 rights, loading, forgetting, and what a call costs. What transactions do to each other is in test_gate_races.py."""
 import json
@@ -112,6 +111,7 @@ VERDICTS = [
 ]
 
 
+@pytest.mark.default
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("before,floor,entry,verdict", VERDICTS)
 def test_the_rule(new_lane, form, before, floor, entry, verdict):
@@ -128,6 +128,7 @@ def any_entry(r, resources=4, fences=8, claims=2, effects=4):
     return (f"r{r.randrange(resources)}", 1 + r.randrange(fences), claim(1 + r.randrange(claims)), r.choice([None] + [f"e{n}" for n in range(effects)]))
 
 
+@pytest.mark.default
 def test_random_calls_of_every_form_agree_with_the_reference(new_lane):
     seed = int(os.environ.get("LEASE_TEST_SEED", random.randrange(10 ** 9)))
     print(f"seed {seed}")
@@ -162,6 +163,7 @@ def test_random_calls_of_every_form_agree_with_the_reference(new_lane):
     assert min(seen.values()) > 100
 
 
+@pytest.mark.default
 def test_memory_is_the_transactions_own(new_lane):
     lane = new_lane()
     assert admit(lane, "r", 5, A, "e") == ADMIT
@@ -174,6 +176,7 @@ def test_memory_is_the_transactions_own(new_lane):
     assert admit(lane, "r", 5, A, "f") == ADMIT
 
 
+@pytest.mark.default
 def test_require_kills_the_transaction_and_tells_what_stands_there(new_lane):
     lane = new_lane()
     admit(lane, "r", 7, B)
@@ -195,6 +198,7 @@ def lane_detail(error):
     return json.loads(error.diag.message_detail)
 
 
+@pytest.mark.default
 def test_require_each_names_the_first_that_is_stale_and_remembers_none(new_lane):
     lane = new_lane()
     admit(lane, "b", 9, B)
@@ -208,6 +212,7 @@ def test_require_each_names_the_first_that_is_stale_and_remembers_none(new_lane)
     assert [row[2] for row in lane.query("SELECT * FROM lease_gate.require_each('{a,b,c}'::text[], 11, %s::uuid, 'e')", (A,))] == [DUPLICATE] * 3
 
 
+@pytest.mark.default
 def test_one_grant_over_ten_thousand_resources_is_one_call(new_lane):
     lane = new_lane()
     resources = [f"album/{n}" for n in range(10000)]
@@ -217,6 +222,7 @@ def test_one_grant_over_ten_thousand_resources_is_one_call(new_lane):
     assert admit_each(lane) == []
 
 
+@pytest.mark.default
 def test_the_stale_leave_no_trace(new_lane):
     lane = new_lane()
     lane.query("SELECT * FROM lease_gate.purge(100)")
@@ -232,6 +238,7 @@ BAD = [(None, 5, A, None), ("", 5, A, None), ("x" * 1301, 5, A, None), ("r", Non
        ("r", FENCE_MAX + 1, A, None), ("r", 5, None, None), ("r", 5, A, ""), ("r", 5, A, "x" * 1301)]
 
 
+@pytest.mark.default
 @pytest.mark.parametrize("entry", BAD)
 @pytest.mark.parametrize("form", [admit, one_of_each, granted_to_each])
 def test_what_cannot_be_judged_is_an_error_and_no_verdict(new_lane, form, entry):
@@ -239,6 +246,7 @@ def test_what_cannot_be_judged_is_an_error_and_no_verdict(new_lane, form, entry)
         form(new_lane(), *entry)
 
 
+@pytest.mark.default
 @pytest.mark.parametrize("sql", [
     "SELECT * FROM lease_gate.admit_each('{a,b}'::text[], '{1}'::bigint[], '{}'::uuid[])",
     "SELECT * FROM lease_gate.admit_each('{a}'::text[], '{1}'::bigint[], NULL::uuid[])",
@@ -249,6 +257,7 @@ def test_arguments_that_do_not_fit_are_an_error(new_lane, sql):
         new_lane().query(sql)
 
 
+@pytest.mark.default
 def test_names_are_data(new_lane):
     lane = new_lane()
     for name in ("r'; DROP SCHEMA lease_gate", "계약/1", "a\nb", "%s", "{a,b}", "NULL"):
@@ -277,6 +286,7 @@ def refused(lane, sql):
     lane.rollback()
 
 
+@pytest.mark.default
 def test_users_may_ask_and_keepers_may_keep_and_nobody_may_write(user, keeper, database):
     assert admit(user, "r", 5, A, "e") == ADMIT and admit_each(user, ("s", 5, A, None)) == [ADMIT]
     assert require(user, "r", 4, A) == STALE and required_of_each(user, "r", 5, A) == ADMIT
@@ -299,6 +309,7 @@ def test_users_may_ask_and_keepers_may_keep_and_nobody_may_write(user, keeper, d
     stranger.close()
 
 
+@pytest.mark.default
 def test_F10_a_callers_own_names_lead_nowhere(user):
     user.query("SELECT lease_gate.admit('r', 5, %s, 'e')", (A,))
     user.commit()
@@ -314,6 +325,7 @@ def test_F10_a_callers_own_names_lead_nowhere(user):
 
 # ---- loading ----
 
+@pytest.mark.default
 def test_loading_again_keeps_what_is_remembered(new_lane, database):
     lane = new_lane()
     admit(lane, "r", 5, A, "e")
@@ -323,6 +335,7 @@ def test_loading_again_keeps_what_is_remembered(new_lane, database):
     assert admit(lane, "r", 4, A) == STALE and admit(lane, "r", 5, A, "e") == DUPLICATE and admit(lane, "new", 2, A) == STALE
 
 
+@pytest.mark.default
 def test_it_needs_nothing_but_the_right_to_make_a_schema(server):
     """The loader may not make roles, and names who may use it. Nothing of the coordinator is there."""
     database = server.create_database("lease_gate")
@@ -343,6 +356,7 @@ def test_it_needs_nothing_but_the_right_to_make_a_schema(server):
         database.drop()
 
 
+@pytest.mark.default
 def test_the_advice_for_other_roles_is_valid_sql(server):
     advice = re.search(r"SET \S*lease_gate\.user.*'ops'", (ROOT / "sql/gate/gate.sql").read_text())[0]
     database = server.create_database("lease_gate")
@@ -352,6 +366,7 @@ def test_the_advice_for_other_roles_is_valid_sql(server):
         database.drop()
 
 
+@pytest.mark.default
 def test_an_older_file_does_not_replace_a_newer_gate(server):
     database = server.create_database("lease_gate")
     gate.load(database)
@@ -365,6 +380,7 @@ def test_an_older_file_does_not_replace_a_newer_gate(server):
 
 # ---- forgetting ----
 
+@pytest.mark.default
 def test_purge_forgets_only_what_the_base_refuses_anyway(new_lane):
     lane = new_lane()
     for name, fence, floor in (("low", 5, 0), ("floored", 5, 6), ("at", 10, 0), ("high", 12, 0), ("far-floor", 3, 11), ("floor-at", 3, 10)):
@@ -387,6 +403,7 @@ def test_purge_forgets_only_what_the_base_refuses_anyway(new_lane):
     assert admit(lane, "low", 10, B, "e") == ADMIT, "told to forget, it does"
 
 
+@pytest.mark.default
 def test_purge_takes_as_many_as_it_is_told_and_nothing_that_is_in_hand(new_lane):
     lane, other = new_lane(), new_lane()
     admit_each(lane, *[(f"r{n}", 5, A, "e") for n in range(10)])
@@ -414,7 +431,6 @@ def cost_us(lane, body, count=5000):
     return best
 
 
-@pytest.mark.slow
 def test_an_admit_costs_a_few_updates(new_lane, database):
     lane = new_lane()
     lane.query("CREATE TABLE public.account (name text COLLATE \"C\" PRIMARY KEY, amount bigint NOT NULL) WITH (fillfactor = 70)")

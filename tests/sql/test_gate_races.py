@@ -1,4 +1,3 @@
-# ctest: LABEL sql,slow TIMEOUT 600 TAKES 20
 """The SQL gate between transactions: step by step, and at random with the books checked afterwards; and what happens without each of
 its protections. Each test opens with the race and what would go wrong."""
 import itertools

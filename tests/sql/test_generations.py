@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 240
 """Generations across crashes and purges."""
 
 import json
@@ -7,6 +6,8 @@ import psycopg2
 import pytest
 
 from rules import claim, command, request, start
+
+pytestmark = pytest.mark.default
 
 PURGE = "UPDATE lease.kind SET keep_final = '0'; SELECT lease.housekeep()"
 

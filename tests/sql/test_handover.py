@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 120
 """A queued start is decided in the transaction that ends the run it waits for."""
 
 import contextlib

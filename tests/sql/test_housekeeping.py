@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 60
 """What is remembered, and for how long: what workers have asked for, as totals; and leases that have ended."""
 from rules import claim, eventually, request
 

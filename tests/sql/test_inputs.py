@@ -1,7 +1,8 @@
-# ctest: LABEL sql TIMEOUT 300
 """When an input partition counts as stalled. The looks are four seconds apart, and end now."""
 
 import pytest
+
+pytestmark = pytest.mark.default
 
 AGO = "clock_timestamp() - %s * interval '1 second'"
 

@@ -1,8 +1,9 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 20
 """Commands over many items: a head that is identified, deduplicated and answered, and members that are decided like commands of their own."""
 import pytest
 
 from rules import Grant, Meanwhile, claim, moment, over, request, start, waits_for_a_lock
+
+pytestmark = pytest.mark.default
 
 NOBODY = "11111111-2222-4333-8444-555555555555"
 

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 10
 """Whatever one job has reported, the problems of the others are still found, and at the same cost."""
 
 import datetime

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 3
 """Failed and overdue runs, dismiss and retire. The reference model covers their combinations with other commands."""
 
 import json
@@ -6,6 +5,8 @@ import json
 import pytest
 
 from rules import command, moment, start
+
+pytestmark = pytest.mark.default
 
 DAY = 86400
 

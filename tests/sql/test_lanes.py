@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 35
 """Lane against lane, driven step by step: two connections, one of them in the middle of its transaction.
 
 Each test opens with the race and what would go wrong. F numbers are facts that look wrong until they are tried;
@@ -9,6 +8,8 @@ import psycopg2.errors
 import pytest
 
 from rules import Grant, Meanwhile, claim, eventually, request, start, waits_for_a_lock
+
+pytestmark = pytest.mark.default
 
 RETRY = (psycopg2.errors.SerializationFailure, psycopg2.errors.DeadlockDetected)
 

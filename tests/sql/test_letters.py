@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 60
 """Dead letters in the hands of operators: open until somebody replays or drops one, each act by one person at a time, and written down in the journal."""
 import psycopg2
 import pytest

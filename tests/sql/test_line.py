@@ -1,8 +1,9 @@
-# ctest: LABEL sql TIMEOUT 60
 """Starts that wait in line: a row each, in the order of their tickets, served when what they wait for is let go."""
 import psycopg2
 import pytest
 from rules import Meanwhile, claim, command, moment, request, start, waits_for_a_lock
+
+pytestmark = pytest.mark.default
 
 WAIT = {"wait_ms": 60000}
 

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 3
 """A sealed job is listed if its application has [transfers], and no release has ever been called."""
 
 import json
@@ -7,6 +6,8 @@ import pytest
 
 from read_counts import rows_read
 from rules import command, start
+
+pytestmark = pytest.mark.default
 
 DATABASE, PLACE = "shop #1a2b3c4d", "shop.public at 127.0.0.1:5432 #1a2b3c4d"
 LISTED = "SELECT lease FROM lease.run_problems WHERE problem = 'owed' AND lease = job ORDER BY 1"

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 20
 """Which expiries cost an attempt, and when granting pauses. Times are seconds after the grant."""
 
 import pytest

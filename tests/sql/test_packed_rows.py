@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 20
 """Packed journal rows read the same as whole ones."""
 
 from rules import claim, command, over, request

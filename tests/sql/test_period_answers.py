@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 3
 """A dismissal covers only what its author has seen, and the coordinator remembers it."""
 
 import json
@@ -7,6 +6,8 @@ import re
 import pytest
 
 from calendar_commands import OLD, act, period, report
+
+pytestmark = pytest.mark.default
 
 FIRST, SECOND = (f"the sales have changed, at {hour} [late_rows]" for hour in (1, 2))
 SEALED = {"seal": "a" * 64}

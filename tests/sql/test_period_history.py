@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 3
 """The history of a job's periods and attempts."""
 
 import json

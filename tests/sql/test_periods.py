@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 3
 """Periods of jobs, unfinished work, the codes of failures, and refused scheduled starts."""
 
 import json
@@ -6,6 +5,8 @@ import json
 import pytest
 
 from rules import command, moment, resolve, start
+
+pytestmark = pytest.mark.default
 
 JUNE, JULY = "pay/06", "pay/07"
 SENTENCE = "its rows changed after an earlier attempt; discard that output, then start it afresh"

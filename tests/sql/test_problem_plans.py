@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 120
 """Looking for problems and periods must not read the items, of which there can be millions, or unrelated rows."""
 
 import json

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 20
 """Four lanes at random, on real clocks with short leases, and afterwards the books.
 
 What is hard to foresee in interleavings is left to chance here; the journal then tells whether the invariants held. The seed is

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300
 """What a rebuild of lease.state journals."""
 
 import itertools
@@ -7,6 +6,8 @@ import json
 import pytest
 
 from rules import Meanwhile, command, request, start, waits_for_a_lock
+
+pytestmark = pytest.mark.default
 
 HOUR = 3600000
 # What a gate takes from the last record of each key.

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 4
 """Reruns through races, bundles and restores. The reference model covers single commands and expiries."""
 
 import json

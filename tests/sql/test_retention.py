@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 10
 """The fence floor in the coordinator's database and the SQL gate, and costs that must not grow with history."""
 
 import psycopg2

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 20
 """Who may do what: the coordinator calls functions and reads views, the reader reads views and calls what only looks, nobody else anything."""
 import secrets
 
@@ -6,6 +5,8 @@ import psycopg2
 import pytest
 
 from rules import BASE, Lane, claim, request, start
+
+pytestmark = pytest.mark.default
 
 TABLES = "SELECT c.oid::regclass::text FROM pg_class c WHERE c.relnamespace = 'lease'::regnamespace AND c.relkind IN ('r', 'p')"
 # lease.this_server, lease.lost_endings and lease.guard_run are parts of functions, and not for reading.

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 120 TAKES 18
 """Every role tries everything that it may not: what PostgreSQL's catalogue lists (tables, views, sequences, functions, roles), tried by statement, not
 looked up. What is new in the schemas is in it by itself; what a role may is the one table below.
 

@@ -1,10 +1,13 @@
-# ctest: LABEL sql TIMEOUT 120
 """sql/schema.sql shows what the migrations create. It comes from the catalog: pg_dump's text varies by version."""
 
 import os
 from pathlib import Path
 
+import pytest
+
 from rules import ROOT
+
+pytestmark = pytest.mark.default
 
 FILE = Path(ROOT, "sql/schema.sql")
 HEAD = "-- The tables and types that sql/migrations creates. Generated for reading: do not edit or load it.\n"

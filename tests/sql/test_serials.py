@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 3
 """Requests with a serial: a repeat begins nothing, and a higher serial is new work."""
 
 import itertools
@@ -8,6 +7,8 @@ import unicodedata
 import pytest
 
 from rules import claim, command, moment, request
+
+pytestmark = pytest.mark.default
 
 KIND = "delivery"
 workers = (f"w{number}" for number in itertools.count())

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 2
 """Which outboxes may feed a kind."""
 
 import json
@@ -6,6 +5,8 @@ import json
 import pytest
 
 from rules import command
+
+pytestmark = pytest.mark.default
 
 KIND, SECOND = "delivery", 10**6
 

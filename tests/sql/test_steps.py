@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 20
 """Kinds whose work is a chain of steps: only the next one, once, by the current fence; whoever comes after goes on from there."""
 import json
 import os

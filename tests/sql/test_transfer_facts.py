@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 5
 """What the coordinator remembers of a transfer, for senders and messages that the search of histories lacks."""
 
 import itertools
@@ -7,6 +6,8 @@ import json
 import pytest
 
 from rules import claim, command, moment
+
+pytestmark = pytest.mark.default
 
 KIND, NAME = "delivery", "settlement/pay/2026-06/17"
 PAYLOAD = {"amount": "70", "seal": "a" * 64}

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 20
 """The rules as a table: one row per (mode, condition, command, fits) with its outcome and the condition that follows.
 
 transitions.txt is the table as people read it. The view lease.transitions must say the same, and so must lease.apply: each row is
@@ -11,6 +10,8 @@ import re
 import pytest
 
 from rules import Grant, claim, command, moment, over, request, resolve, start
+
+pytestmark = pytest.mark.default
 
 GOLDEN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "transitions.txt")
 FOREIGN = Grant("settlement", "s1", "h1", 2 ** 40, "11111111-2222-4333-8444-555555555555")

@@ -5,6 +5,8 @@ import time
 import urllib.parse
 
 TOKEN = "correct horse battery staple"
+NAMES = ("leases.example.org", "lease-proxy")
+HOSTILE = "</td><script>alert(1)</script>\u202e\x1b[31m'\"&"
 
 
 class Answer:

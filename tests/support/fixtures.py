@@ -16,7 +16,7 @@ from leasectl import small_topics
 PR_SET_PDEATHSIG = 1
 LOG_LINES = 60
 
-# If ctest is ended, so are we, and the kernel then ends what we started.
+# If our parent is ended, so are we, and the kernel then ends what we started.
 ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
 
 
@@ -26,9 +26,14 @@ def _given(name):
     return value
 
 
-@pytest.fixture(scope="session")
-def postgres():
+def given_postgres():
+    """Closing a place drops every login that its server object has made, so places that overlap need one each."""
     return harness.GivenPostgres(_given("LEASE_TEST_DATABASE"))
+
+
+@pytest.fixture(scope="module")
+def postgres():
+    return given_postgres()
 
 
 @pytest.fixture(scope="session")
@@ -67,8 +72,6 @@ def sane_programs(reports):
 def folder_of(request, build, name_for_session="session"):
     """A folder for logs and files of one test (or of one file of tests), in the build folder. It stays for a look afterwards."""
     path = pathlib.Path(build) / "test-files" / re.sub(r"[^A-Za-z0-9_.-]+", "_", request.node.nodeid.split("/")[-1] or name_for_session)
-    if group := request.config.getoption("group", None):  # another group may be running tests of the same file
-        path = path.with_name(f"{path.name}-{group}")
     shutil.rmtree(path, ignore_errors=True)
     path.mkdir(parents=True)
     return path

@@ -8,14 +8,12 @@ import subprocess
 import urllib.error
 import urllib.request
 
-import pytest
-
 from mysql_guard import run_client
 from postgres import program_folder
 from processes import Child
 from waiting import eventually
 
-SERVERS = ["postgresql", "mariadb", pytest.param("mysql", marks=pytest.mark.slow)]
+SERVERS = ["postgresql", "mariadb", "mysql"]
 
 
 class Session:

@@ -1,11 +1,9 @@
-"""With LEASE_TEST_SPREAD set, runs each behavior on one server and framework, which differ from file to file.
+"""With LEASE_TEST_SPREAD set, runs each behavior on one server and framework. The files take turns with them.
 
 A behavior is a test with its other parameters, so each client still runs it. If it skips itself there, the next
 combination is tried. A test with pytest.mark.repeats is skipped, because another has its behavior on another server.
-Entries that run one folder on several versions of a server have LEASE_TEST_SHARE, such as 0/3, and divide its files.
 """
 
-import hashlib
 import os
 import re
 
@@ -14,7 +12,7 @@ import pytest
 SERVERS = {"postgresql", "postgres", "mariadb", "mysql", "any_mysql", "any_mysql_server", "sqlite"}
 FRAMEWORKS = {"django", "sqlalchemy", "driver", "psycopg", "psycopg2", "asyncpg", "pymysql", "MySQLdb"}
 VERSIONS = {"boot", "django"}  # the names of parameters that give a framework's version
-_passed = set()
+_passed = set()  # All tests of a file run in one process.
 
 
 def is_axis(name, word):
@@ -22,28 +20,43 @@ def is_axis(name, word):
 
 
 def split(item):
-    """Returns its behavior, and the rank of its combination. SQLite comes last, because it lacks most features."""
-    behavior, ranks = [item.path, item.originalname], {}
+    """Returns its behavior, its servers and its frameworks."""
+    behavior, axes = [item.path, item.originalname], set()
     for name, value in getattr(getattr(item, "callspec", None), "params", {}).items():
         words = re.split("[- ]", str(value)) if isinstance(value, str) or name in VERSIONS else [repr(value)]
-        rest = [word for word in words if not is_axis(name, word)]
-        behavior.append((name, *rest))
-        for word in set(words) - set(rest):
-            order = word == "sqlite", hashlib.sha256(f"{word} {rest} {item.path.name}".encode()).digest()
-            ranks[word not in SERVERS, name] = order
-    return tuple(behavior), [ranks[key] for key in sorted(ranks)]
+        behavior.append((name, *(word for word in words if not is_axis(name, word))))
+        axes.update(word for word in words if is_axis(name, word))
+    return tuple(behavior), tuple(sorted(axes & SERVERS)), tuple(sorted(axes - SERVERS))
+
+
+def ranks_of(variants, turn):
+    """Ranks the variants of one behavior. SQLite comes last, because it lacks most features."""
+    servers = sorted({server for server, _ in variants.values()})
+    frameworks = sorted({framework for _, framework in variants.values()})
+    return {
+        item: (
+            "sqlite" in server,
+            (servers.index(server) - turn) % len(servers),
+            (frameworks.index(framework) - turn // len(servers)) % len(frameworks),
+        )
+        for item, (server, framework) in variants.items()
+    }
 
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(items):
-    share, shares = map(int, os.environ.get("LEASE_TEST_SHARE", "0/1").split("/"))
-    files = sorted({item.path for item in items})[share::shares]
-    items[:] = [item for item in items if item.path in files]
-    best = {}
-    for item in sorted(items, key=lambda one: split(one)[1]):
-        best.setdefault(split(item)[0], item)
-    chosen = set(best.values())
-    items.sort(key=lambda one: (False, []) if one in chosen else (True, split(one)[1]))
+    first_turn = int(os.environ.get("LEASE_TEST_SEED", "0"))
+    turns = {path: turn for turn, path in enumerate(sorted({item.path for item in items}), first_turn)}
+    behaviors = {}
+    for item in items:
+        behavior, *combination = split(item)
+        behaviors.setdefault(behavior, {})[item] = combination
+    reserves = {}
+    for (path, *_), variants in behaviors.items():
+        ranks = ranks_of(variants, turns[path])
+        del ranks[min(ranks, key=ranks.get)]
+        reserves |= ranks
+    items.sort(key=lambda item: (item.path, reserves.get(item, ())))
 
 
 @pytest.hookimpl(tryfirst=True)

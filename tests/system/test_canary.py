@@ -1,4 +1,3 @@
-# ctest: LABEL kafka TIMEOUT 240 TAKES 12
 """A canary in every secret, and a search in every place: the key of the tokens, every token that was given out, and the passwords stand
 nowhere but where they belong. At log level debug, with a server that logs every statement with its parameters.
 
@@ -18,6 +17,8 @@ from royalty import LeaseRoyalty, Royalty
 from stage import Stage
 from topics import read_topic
 from workers import LeaseWorker
+
+pytestmark = pytest.mark.default
 
 LOGGED = {"log_statement": "all", "log_min_error_statement": "debug5", "log_min_messages": "debug1", "log_parameter_max_length": "-1",
           "log_parameter_max_length_on_error": "-1", "log_connections": "on", "log_duration": "on", "shared_buffers": "32MB"}

@@ -1,4 +1,3 @@
-# ctest: LABEL examples,slow TIMEOUT 900 TAKES 70
 """examples/go, which follows "Write a worker" without our clients, delivers to the example's inbox."""
 
 import http.server

@@ -1,4 +1,3 @@
-# ctest: LABEL kafka TIMEOUT 240
 """An input topic carries only its own commands, unless the coordinators are told otherwise."""
 
 import json

@@ -1,4 +1,3 @@
-# ctest: LABEL fault,slow TIMEOUT 600 TAKES 80
 """What the intake does when the place is wrong, the database is away or a message kills: halts, leaves, and gives up one message."""
 import os
 import shutil

@@ -1,4 +1,3 @@
-# ctest: LABEL names,sanitize TIMEOUT 400 TAKES 30
 """Real names stay the same bytes in SQL, the guard, workers, HTTP, leasectl, the console and the audit."""
 
 import csv

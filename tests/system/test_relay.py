@@ -1,4 +1,3 @@
-# ctest: LABEL fault,slow TIMEOUT 600 TAKES 100
 """The relay takes over exactly where its predecessor ended, whatever killed that one (F6, F14, F31).
 
 The journal is filled by SQL; relays run in processes of their own, killed at named points, stopped, and replaced. A consumer that
@@ -111,6 +110,7 @@ def is_mark(record):
     return record.is_mark and "lease_dlq_at" not in record.headers
 
 
+@pytest.mark.default
 def test_relay_publishes_each_row_where_it_belongs(place):
     fill(place, 400)
     relay = Relay(place, "r1")

@@ -1,4 +1,3 @@
-# ctest: LABEL kafka TIMEOUT 400 TAKES 70
 """A coordinator follows the files of its passwords, and needs no restart."""
 
 from pathlib import Path

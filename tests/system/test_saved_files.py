@@ -1,4 +1,3 @@
-# ctest: LABEL names,sanitize TIMEOUT 200
 """Configuration and secret files as editors save them give the clean result, or a message that names the cause."""
 
 import subprocess

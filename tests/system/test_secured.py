@@ -1,4 +1,3 @@
-# ctest: LABEL kafka,slow TIMEOUT 600 TAKES 40
 """Kafka and PostgreSQL behind TLS, as in earnest, with access rules: the settings reach the client libraries, every client that the
 coordinator has uses them, who is not trusted is told so in words, and what a coordinator may not do is named when it starts.
 

@@ -1,4 +1,3 @@
-# ctest: LABEL examples,slow TIMEOUT 900 TAKES 40
 """examples/python/sweep.py against a real S3-compatible server."""
 
 import re

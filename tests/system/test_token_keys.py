@@ -1,4 +1,3 @@
-# ctest: LABEL kafka TIMEOUT 240
 """Coordinators that work side by side know each other's token key: with another one, each would call the other's holders stale."""
 import secrets
 

@@ -1,4 +1,3 @@
-# ctest: LABEL kafka,slow TIMEOUT 240 TAKES 15
 """A trace goes on through Leasehold: from a command to its answer, to the grant, to the state, to what happens to the lease later, and into the log."""
 import re
 

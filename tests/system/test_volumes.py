@@ -1,4 +1,3 @@
-# ctest: LABEL names TIMEOUT 200
 """The cleanup worker on a FUSE volume, and `leasectl cases` about the file that the worker would delete."""
 
 import ctypes

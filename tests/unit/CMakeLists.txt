@@ -17,7 +17,7 @@ foreach(source IN LISTS programs)
   endif()
   add_dependencies(unit_tests ${name})
   add_test(NAME unit.${name} COMMAND ${name})
-  set_tests_properties(unit.${name} PROPERTIES LABELS "unit;thread;default" TIMEOUT 120)
+  set_tests_properties(unit.${name} PROPERTIES TIMEOUT 120)
 endforeach()
 # These wait for deadlines most of their time; the longest are started first.
 set_tests_properties(unit.test_kafka PROPERTIES TIMEOUT 300 COST 110)

@@ -14,17 +14,20 @@ import time
 from waiting import eventually
 
 
+RESERVED_PORTS = 400      # A worker runs thousands of tests, and may be limited to 1,024 open files.
 _reserved = []
 
 
 def free_port():
-    """A TCP port of the loopback interface that nobody listens on, and that nobody else is given while this process lives: it stays bound
+    """A TCP port of the loopback interface that nobody listens on, and that nobody else is given while it is among our latest: it stays bound
     here, which keeps no program that sets SO_REUSEADDR (as servers do) from listening on it, also again and again. Without that a port may
     go to another test between here and its server's start, or while its server is down."""
     holder = socket.socket()
     holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
     holder.bind(("127.0.0.1", 0))
     _reserved.append(holder)
+    if len(_reserved) > RESERVED_PORTS:
+        _reserved.pop(0).close()
     return holder.getsockname()[1]
 
 

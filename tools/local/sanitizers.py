@@ -26,6 +26,8 @@ class Reports:
         for name in sorted(os.listdir(self.folder)):
             with open(os.path.join(self.folder, name), encoding="utf-8", errors="replace") as file:
                 texts.append(file.read(REPORT_BYTES))
+            if texts[-1]:      # It must fail only this test, and not the later ones.
+                os.replace(file.name, os.path.join(os.path.dirname(self.folder), name))
         assert not any(texts), "\n".join(texts)
 
 

@@ -1,4 +1,3 @@
-# ctest: LABEL docs TIMEOUT 900 TAKES 80
 """Every command of README.md and docs/ is run as a reader would, in the order in which it stands: each page in a shell of its own, on a server and topics that
 nobody else uses. Commands of `sh` blocks must succeed. `console` blocks are transcripts: what is printed must have the same form, whatever the numbers, names of hosts and
 times; `…` stands for anything, and a line of it for any lines. `LEASE_TEST_WRITE=1` writes transcripts that differ anew.
@@ -328,6 +327,7 @@ def named_commands():
                     yield f"{page.name}:{command.line}", command.text[command.text.index("leasectl "):]
 
 
+@pytest.mark.default
 def test_commands_in_the_text__are_there_with_their_options(helps):
     checked = 0
     for where, text in named_commands():
@@ -340,6 +340,7 @@ def test_commands_in_the_text__are_there_with_their_options(helps):
     assert checked > 40
 
 
+@pytest.mark.default
 def test_what_is_not_run__names_what_is_there():
     """Commands of `dev`, services of docker-compose.yml, units and packages."""
     there = {r"\./dev (\w+)": subprocess.run([ROOT / "dev", "help"], stdout=subprocess.PIPE, text=True, check=True).stdout,

@@ -1,9 +1,12 @@
-# ctest: LABEL unit TIMEOUT 240
 """What the documents list is what there is: facts that tests are named after, named crash points and the tests that hit them."""
 import pathlib
 import re
 
+import pytest
+
 from pages import named_blocks
+
+pytestmark = pytest.mark.default
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 FACT = re.compile(r"(?<![A-Za-z0-9_-])F([0-9]{1,2})(?![A-Za-z0-9_-])|test_F([0-9]+)(?=_)|_F([0-9]+)(?=_)")

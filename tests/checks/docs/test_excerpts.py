@@ -1,4 +1,3 @@
-# ctest: LABEL docs TIMEOUT 60
 """Text that stands in two places has one source.
 
 A block that follows a line `<!-- from PATH -->` is an excerpt of that file, apart from its indentation.
@@ -10,6 +9,8 @@ import textwrap
 import pytest
 
 from pages import PAGES, ROOT, compare, path_of
+
+pytestmark = pytest.mark.default
 
 EXCERPT = re.compile(r"^<!-- from (\S+) -->\n(?:<!-- block \S+ -->\n)?```[a-z]+\n(.*?)^```$", re.M | re.S)
 PASSAGE = re.compile(r"^<!-- begin (\S+) -->\n(.*?)^<!-- end \1 -->$", re.M | re.S)

@@ -1,9 +1,12 @@
-# ctest: LABEL docs TIMEOUT 60
 """The manual's figures are those that `./dev bench -- --save` has kept. `LEASE_TEST_WRITE=1` writes the table anew."""
 
 import runpy
 
+import pytest
+
 from pages import ROOT, cell, compare, table
+
+pytestmark = pytest.mark.default
 
 BENCH = runpy.run_path(str(ROOT / "tests/bench/saved_figures.py"))
 QUESTIONS = {

@@ -1,4 +1,3 @@
-# ctest: LABEL docs TIMEOUT 400 TAKES 10
 """The tables of docs/ are what the programs, the database and the broker say. `LEASE_TEST_WRITE=1` writes them anew.
 
 (Commands and results are compared in tests/checks/messages/, where the encoder is.)"""
@@ -12,6 +11,8 @@ import yaml
 
 from pages import ROOT, cell, compare, path_of, table
 from waiting import eventually
+
+pytestmark = pytest.mark.default
 
 
 PROGRAMS = ["lease-coordinator", "lease-worker", "lease-royalty"]

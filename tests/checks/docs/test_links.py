@@ -1,10 +1,13 @@
-# ctest: LABEL docs TIMEOUT 60
 """Every link of every page leads somewhere: the file is there, and the heading."""
 import functools
 import re
 import subprocess
 
+import pytest
+
 from pages import ROOT
+
+pytestmark = pytest.mark.default
 
 LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 FENCE = re.compile(r"^```.*?^```$", re.M | re.S)

@@ -1,4 +1,3 @@
-# ctest: LABEL unit TIMEOUT 60
 """The catalogue in findings/ agrees with what is made from it, and with the code that uses it."""
 
 import ast
@@ -8,6 +7,8 @@ import re
 import pytest
 
 from pages import ROOT
+
+pytestmark = pytest.mark.default
 
 spec = importlib.util.spec_from_file_location("generate", ROOT / "tools/findings/generate.py")
 generate = importlib.util.module_from_spec(spec)

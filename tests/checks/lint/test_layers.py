@@ -1,10 +1,13 @@
-# ctest: LABEL unit TIMEOUT 60
 """The folders of leasectl, and the Java client's internal packages, depend on each other in one direction."""
 
 import graphlib
 import re
 
+import pytest
+
 from pages import ROOT
+
+pytestmark = pytest.mark.default
 
 JAVA = ROOT / "clients/java/client/src/main/java/leasehold/internal"
 JOB_PARTS = ["calendar", "output", "seal", "spec", "store", "rules", "checks", "chunks", "batch", "period"]

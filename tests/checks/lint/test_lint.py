@@ -1,4 +1,3 @@
-# ctest: LABEL lint,slow TIMEOUT 600 TAKES 10
 """Every linter rejects a faulty file, and only new files are selected."""
 
 import subprocess

@@ -1,4 +1,3 @@
-# ctest: LABEL unit TIMEOUT 60
 """The Python client's modules import each other in one direction."""
 
 import ast
@@ -8,6 +7,8 @@ import importlib.util
 import pytest
 
 from pages import ROOT
+
+pytestmark = pytest.mark.default
 
 SOURCES = ROOT / "clients/python/src"
 PACKAGES = "_link _db _attempt _frameworks _basis _job _money _files django testing"

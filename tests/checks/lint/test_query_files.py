@@ -1,9 +1,12 @@
-# ctest: LABEL unit TIMEOUT 60
 """The programs find their embedded queries by name at run time, so no compiler notices a wrong name."""
 
 import re
 
+import pytest
+
 from pages import ROOT
+
+pytestmark = pytest.mark.default
 
 CLI = ROOT / "coordinator/cli"
 

@@ -1,21 +1,10 @@
 """The schemas, and a probe that prints what the C code makes of messages."""
 import json
-import os
-import pathlib
-import random
 import subprocess
 
 import pytest
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-
 from schemas import Schemas
-
-
-def pytest_addoption(parser):
-    seed = int(os.environ.get("LEASE_TEST_SEED", "0")) or random.SystemRandom().randrange(1, 10 ** 6)
-    parser.addoption("--count", type=int, default=4000, help="messages at random")
-    parser.addoption("--seed", type=int, default=seed)
 
 
 @pytest.fixture(scope="session")
@@ -48,7 +37,5 @@ def _message(key, value, headers=()):
 
 
 @pytest.fixture(scope="session")
-def probe():
-    path = os.environ.get("LEASE_MESSAGE_PROBE")
-    assert path, "LEASE_MESSAGE_PROBE is not set: run this through ctest -L messages"
-    return Probe(path)
+def probe(build):
+    return Probe(f"{build}/tests/checks/messages/message_probe")

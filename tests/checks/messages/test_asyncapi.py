@@ -1,9 +1,13 @@
 """asyncapi.yaml describes the topics that the code creates, and refers only to schemas that exist."""
 import re
 
+import pytest
+
 import yaml
 
-from conftest import ROOT
+from release import ROOT
+
+pytestmark = pytest.mark.default
 
 DOCUMENT = yaml.safe_load((ROOT / "asyncapi.yaml").read_text())
 

@@ -7,6 +7,8 @@ import pytest
 import canonical
 import examples
 
+pytestmark = pytest.mark.default
+
 STRUCTURED = [("content-type", "application/cloudevents+json")]
 
 

@@ -7,6 +7,8 @@ import pytest
 import canonical
 import examples
 
+pytestmark = pytest.mark.default
+
 HEADERS = [("content-type", "application/cloudevents+json")]
 VALUES = [None, True, 1, -0.5, "", [], {}]
 

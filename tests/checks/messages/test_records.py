@@ -4,8 +4,10 @@ import json
 import pytest
 import yaml
 
-from conftest import ROOT
+from release import ROOT
 from examples import CLAIM_ID
+
+pytestmark = pytest.mark.default
 
 AT = 1782864000123456
 COMMON = {"number": 4294967301, "at_us": AT, "kind": "settlement", "subject": "2026-06"}

@@ -3,9 +3,13 @@ import json
 import re
 import textwrap
 
+import pytest
+
 import examples
 import test_records as records
 from pages import PAGES, blocks, cell, compare, path_of, table
+
+pytestmark = pytest.mark.default
 
 WIDTH = 150
 COMMON = ("number", "outcome", "kind", "lease", "command", "origin")

@@ -3,6 +3,8 @@ import pytest
 
 from schemas import DRAFTS, load_schemas
 
+pytestmark = pytest.mark.default
+
 DOCUMENTS = load_schemas()
 
 # Words that mean something else, or nothing, in one of the two drafts.

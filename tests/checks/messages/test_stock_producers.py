@@ -7,6 +7,8 @@ import pytest
 
 from examples import GRANT, SUBJECT, event, item, many
 
+pytestmark = pytest.mark.default
+
 FRAME = b"\0\0\0\0\x07"
 
 

@@ -1,4 +1,3 @@
-# ctest: LABEL model-check,slow TIMEOUT 600 TAKES 25 BUSY
 """The models of this folder hold, reach everything that they say, and break where a protection is taken away; README.md tells of each."""
 import re
 

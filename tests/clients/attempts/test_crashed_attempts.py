@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 70
 """A holder is killed halfway, the rate is edited, and the run is retried."""
 
 import pytest

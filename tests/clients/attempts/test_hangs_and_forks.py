@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 150
 """Handlers that hang or lose their lease in an outage, and processes that a holder starts."""
 
 import json

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 600 TAKES 30
 """What the Java client sends when a result or a grant is late, and the transaction in its guide."""
 
 import textwrap

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 3600 TAKES 360 BUSY
 """Payouts under random cancels, expiries, exceptions, rollbacks and kills. Replay with LEASE_TEST_SEED.
 
 In each round, every unfinished payout makes one attempt, with a fault at a random step. The last round has no faults.

@@ -1,4 +1,3 @@
-# ctest: LABEL worker,slow TIMEOUT 600 TAKES 50
 """A worker whose way to the broker is cut: short enough, nothing is lost; longer than the lease, the work is told in time."""
 import pytest
 

@@ -1,4 +1,3 @@
-# ctest: LABEL worker,slow TIMEOUT 400 TAKES 25
 """Starts over more than a message takes: covered in parts under one fence, all or nothing.
 
 What would go wrong: a lease that lapses while the rest is listed; what was covered stays taken after a refusal, for nobody;

@@ -1,4 +1,3 @@
-# ctest: LABEL worker,slow TIMEOUT 600 TAKES 40
 """Leases that are lost, and what else goes wrong around a worker: stuck work, a stopped process, a broker or a coordinator that is
 away."""
 import time

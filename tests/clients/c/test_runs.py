@@ -1,4 +1,3 @@
-# ctest: LABEL worker,slow TIMEOUT 600 TAKES 70
 """The run side of the library: start, renew, advance, finish; refusals that say who is in the way; loss; callbacks."""
 import time
 

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 200
 """What the Java and Python clients offer beyond the C library."""
 
 import json

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 600 TAKES 40
 """Kafka properties reach every producer and consumer of the Java and Python clients."""
 
 from types import SimpleNamespace

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 600 TAKES 40
 """What every client does on a healthy system. test_conformance_faults.py has the rest of the suite."""
 
 import time
@@ -8,7 +7,7 @@ import pytest
 
 from services import LONG, request, result_of, state_of
 
-pytestmark = pytest.mark.parametrize("language", ["c", "java", "python"])
+pytestmark = [pytest.mark.default, pytest.mark.parametrize("language", ["c", "java", "python"])]
 
 
 def test_worker__reports_each_ending_once(place, services, name):

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 300
 """What every client does under kills, pauses, outages, contention, and lost or repeated records."""
 
 import os

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 300 TAKES 15
 """An operator can find the host of a holder that has no name of its own."""
 
 import re

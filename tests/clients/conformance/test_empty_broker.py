@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 600 TAKES 90
 """Every client goes on by itself after an empty broker has replaced the old one."""
 
 import contextlib

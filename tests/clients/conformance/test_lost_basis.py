@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 240 TAKES 10
 """lease-royalty when the result of its finish is lost."""
 
 import pytest

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 240 TAKES 10
 """A run whose results come on a partition that the client is not reading yet does not wait for a fetch to time out."""
 
 import time

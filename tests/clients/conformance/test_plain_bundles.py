@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 60
 """Handlers of single items, in each language, when their kind gets bundles."""
 
 import secrets

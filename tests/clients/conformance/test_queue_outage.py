@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 600 TAKES 80
 """A start that is queued when the coordinator becomes unreachable."""
 
 import re

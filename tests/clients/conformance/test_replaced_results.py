@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 600 TAKES 50
 """A results reader that resumes at the offsets of a replaced topic misses none of the new topic's results."""
 
 import contextlib

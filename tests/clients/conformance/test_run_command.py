@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 600 TAKES 25
 """leasectl run when results are lost or out of order."""
 
 import pytest

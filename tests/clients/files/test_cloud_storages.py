@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 60
 """Runs hosts/clouds.py: the storage classes of django-storages, each before an emulator of its cloud."""
 
 from pathlib import Path
@@ -10,6 +9,7 @@ from java_client import ROOT
 from processes import run
 
 
+@pytest.mark.default_for("s3-media")
 @pytest.mark.parametrize("location", ["", "media"])
 @pytest.mark.parametrize("cloud", ["s3", "google", "azure"])
 def test_storage(tmp_path, cloud, location):

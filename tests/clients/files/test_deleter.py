@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 90
 """leasehold.Deleter behind a real forwarder, on each server, and its race with a new reference."""
 
 import asyncio
@@ -70,6 +69,7 @@ def connect_at(app, level):
     return connect
 
 
+@pytest.mark.default_for("postgresql-django")
 @pytest.mark.parametrize("framework", ["django", "sqlalchemy", "driver"])
 def test_keys_in_use_are_kept_and_counted(place, app, framework):
     outbox, deleted, forgotten = new_kind(place, "--bundle", "100"), [], []
@@ -101,6 +101,7 @@ def test_a_key_that_is_dropped_again__gets_its_new_delay(place, app, name):
     assert deleted == [name]
 
 
+@pytest.mark.default_for("postgresql-READ COMMITTED")
 @pytest.mark.parametrize("level", ["READ COMMITTED", "REPEATABLE READ"])
 def test_race__the_reference_comes_first(place, app, name, level):
     outbox, deleted, connect = new_kind(place), [], connect_at(app, level)
@@ -116,6 +117,7 @@ def test_race__the_reference_comes_first(place, app, name, level):
     assert result_of(place, name, "finished")["result"] == {"kept": True}
 
 
+@pytest.mark.default_for("postgresql-READ COMMITTED")
 @pytest.mark.parametrize("level", ["READ COMMITTED", "REPEATABLE READ"])
 def test_race__the_check_comes_first(place, app, name, level):
     outbox, connect = new_kind(place), connect_at(app, level)

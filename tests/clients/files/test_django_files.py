@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 240
 """Runs Django's test runner on project/, whose migration installs the outbox and a guard in the test databases."""
 
 import ast
@@ -18,6 +17,8 @@ from leasectl import Leasectl
 from processes import run
 from python_client import compiled_client
 from shops import shop_on
+
+pytestmark = pytest.mark.early
 
 PROJECT = Path(__file__).parent / "project"
 OTHER_DJANGOS = ["4.1.13", "4.2.30", "5.0.14", "5.1.15", "6.0.11", "6.1.3"]
@@ -88,6 +89,7 @@ def test_project(request, bare_place, tmp_path, server, django):
             assert done.returncode == 0 and re.search(r"Ran [1-9]\d* test", done.stderr), done.stderr[-20000:]
 
 
+@pytest.mark.default
 def test_barriers_of_static_files_and_of_storages_by_row(request, tmp_path):
     with shop_on("sqlite", request) as shop, shop_on("sqlite", request) as other:
         databases = json.dumps({"default": settings_of(shop), "other": settings_of(other)})
@@ -96,6 +98,7 @@ def test_barriers_of_static_files_and_of_storages_by_row(request, tmp_path):
         assert "Ran 7 tests" in run([*command, "-k", "Libraries"], cwd=PROJECT, env=environment)
 
 
+@pytest.mark.default
 @pytest.mark.parametrize("dialect", ["postgresql", "mysql"])
 def test_the_package_has_the_script_that_leasectl_prints(bare_place, dialect):
     printed = Leasectl.of(bare_place)("outbox", "install", f"--print-sql={dialect}").check(0).out

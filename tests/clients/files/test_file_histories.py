@@ -1,4 +1,3 @@
-# ctest: LABEL clients,histories,slow TIMEOUT 1800 TAKES 240
 """The search of file_histories.py, with the real outbox, forwarder, coordinator and storage classes.
 
 LEASE_TEST_SEED gives other names and histories.
@@ -23,6 +22,8 @@ from python_client import compiled_client
 from shops import mysql_shop, postgresql_shop
 from spring_builds import join
 from waiting import eventually
+
+pytestmark = pytest.mark.early
 
 
 class SearchedApplication:
@@ -106,6 +107,7 @@ def search(site, count, rounds):
     assert found.seen["gone"] and found.seen["derived"] and found.seen["orphan"], found.seen
 
 
+@pytest.mark.default_for("django-folder-postgresql")
 @pytest.mark.parametrize(
     ("client", "store", "server"), [(django, "folder", "postgresql"), (spring, "folder", "postgresql")]
 )

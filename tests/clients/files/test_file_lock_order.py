@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 400 BUSY
 """The code of the trash pages does not deadlock with its workers."""
 
 import re

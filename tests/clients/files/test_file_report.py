@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 30
 """The report of a plain Deleter, and its check of declared columns, on each server."""
 
 import json
@@ -240,6 +239,7 @@ def test_report__queues_nothing_in_doubt(site):
     assert site.app.keys() == ["docs/d.png", "e.png"]
 
 
+@pytest.mark.default_for("postgresql")
 def test_orphan__is_kept_by_its_name_in_any_encoding(site):
     spelled = {
         "my photo.png": f"{CDN}my%20photo.png",
@@ -277,6 +277,7 @@ def test_orphan__is_kept_by_its_name_in_any_encoding(site):
     assert site.app.keys() == ["backup/a.sql", "docs/moved.png", "u/9/face.png"]
 
 
+@pytest.mark.default_for("postgresql")
 def test_columns__are_read_whatever_their_type_or_refused(site):
     text = "'<img src=\"/사진 1.png\">'"
     if site.app.is_mysql:

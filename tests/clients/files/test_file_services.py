@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 300
 """The code of the cleanup and trash pages, as printed."""
 
 import re

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 250
 """Runs the tests of Deleter and FileKind in java/ on each server and in the kit."""
 
 import pytest
@@ -7,6 +6,8 @@ from file_junit import junit
 from file_service import lock_waits
 from outboxes import app_on
 from shops import mysql_shop, postgresql_shop
+
+pytestmark = pytest.mark.early
 
 
 @pytest.mark.parametrize(
@@ -31,6 +32,7 @@ def test_file_kind_on_a_server(request, small_place, server, boot, level):
     assert small_place.database.query(split) == [(0,)]
 
 
+@pytest.mark.default
 def test_barriers_of_columns_and_erasure(request, small_place):
     methods = "keepsWhatALobOrAnotherSpellingNames", "testsItsStoreAndErases"
     assert on_a_server(request, small_place, "postgresql", 3, "READ_COMMITTED", "FileKindTest", *methods) == 2

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 60
 """Runs java/OutboxTest on each server and in the kit."""
 
 import pytest
@@ -8,6 +7,7 @@ from outboxes import App
 from shops import shop_on
 
 
+@pytest.mark.default_for("any_mysql-3")
 @pytest.mark.parametrize(("server", "boot"), [("postgresql", 4), ("any_mysql", 3)])
 def test_on_a_server(request, place, server, boot):
     with shop_on(server, request) as shop, shop_on(server, request) as bare:

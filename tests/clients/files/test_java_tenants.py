@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 200
 """Runs java/TenantsTest on each server."""
 
 import pytest

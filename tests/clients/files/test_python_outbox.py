@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 20
 """leasehold.Outbox with each framework, on each server and in the kit, and what the kit refuses."""
 
 import asyncio
@@ -67,6 +66,7 @@ def play(stack, send):
             files.enqueue(db, key, payload, delay=delay)
 
 
+@pytest.mark.default_for("postgresql-django", "postgresql-sqlalchemy", "postgresql-driver")
 @pytest.mark.parametrize("framework", ["django", "sqlalchemy", "driver"])
 def test_on_a_server(shop, framework):
     table = App.table_of(shop.dialect == "mysql")

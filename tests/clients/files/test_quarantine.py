@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 120
 """A Deleter with a quarantine, behind a real forwarder on each server, and what an operator can learn of its files."""
 
 import contextlib
@@ -87,6 +86,7 @@ def test_doctor__knows_whether_the_last_worker_has_a_quarantine(place, site):
         eventually(lambda: not reports(), 60)
 
 
+@pytest.mark.default_for("postgresql")
 def test_no_quarantine__needs_a_survey_that_is_newer_than_the_key(place, site, monkeypatch):
     monkeypatch.setattr(leasehold._files.alias_cache, "_LIFETIME_FACTOR_MIN", 1e9)
     site.put("a", "b")
@@ -200,6 +200,7 @@ def reasons(place, site):
     return " ".join(error for _, error in rows)
 
 
+@pytest.mark.default_for("postgresql-None")
 @pytest.mark.parametrize("quarantine", [None, DAY])
 def test_a_worker_without_its_volume__waits(place, site, quarantine):
     site.put("volume/dropped", "volume/used"), site.use("used"), site.call("enqueue", "dropped")
@@ -261,6 +262,7 @@ def test_a_file_that_is_wanted_back__passes_the_backlog(place, site):
         assert deleter.counts["quarantined"] < 2000
 
 
+@pytest.mark.default_for("postgresql")
 def test_erase__removes_a_file_and_its_copy_and_says_who_asked(place, site):
     site.put("leak", "other"), site.call("enqueue", "leak")
     events = []

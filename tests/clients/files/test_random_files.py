@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 3600 TAKES 700 BUSY
 """Random calls of the pages' applications, while hosts and forwarders are killed and paused and the store throttles.
 
 Replay with LEASE_TEST_SEED.
@@ -25,6 +24,8 @@ from folders import without_token
 from leasectl import Leasectl
 from outboxes import app_on
 from waiting import eventually
+
+pytestmark = pytest.mark.early
 
 SEED = int(os.environ.get("LEASE_TEST_SEED", "7"))
 ROUNDS, TTL_S = 2, 30  # the pages leave the TTL at its default

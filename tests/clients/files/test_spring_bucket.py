@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 30
 """The S3 store of cleanup-spring.md before moto: a file comes back from the quarantine with the access that it had."""
 
 import contextlib

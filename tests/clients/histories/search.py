@@ -6,7 +6,7 @@ import itertools
 import time
 
 from accounts import Account
-from history import ANSWERS, COMMANDS, COMMIT_FAULTS, EARNINGS, ERRORS, HOLDS
+from history_events import ANSWERS, COMMANDS, COMMIT_FAULTS, EARNINGS, ERRORS, HOLDS
 from leasectl import YES
 from operators import ADOPTED_STOP, COMMAND_STOPS, RUN, Operator, in_parallel
 

@@ -1,4 +1,3 @@
-# ctest: LABEL histories TIMEOUT 5400 TAKES 900 BUSY
 """Over several months, each seller of the examples gets exactly what they have earned. README.md has more."""
 
 import contextlib
@@ -11,6 +10,8 @@ from leasectl import YES
 from operators import Operator
 from outboxes import app_on
 from shop_deployment import ShopDeployment
+
+pytestmark = [pytest.mark.early, pytest.mark.timeout(5400)]
 
 STACKS = ["python on postgresql", "java on mysql", "python on mysql", "java on postgresql"]
 KNOWN = {
@@ -49,25 +50,23 @@ def check(shop_on, folder, seeded):
     return check
 
 
+@pytest.mark.default_for("django-shop")
 @pytest.mark.parametrize("stack", ["python on postgresql", "java on mariadb"], ids=["django-shop", "spring-shop"])
 def test_sample(check, stack):
     check(SAMPLE.split(), stack, sellers=24)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("stack", STACKS[:2], ids=["django-shop", "spring-shop"])
 @pytest.mark.parametrize("name", KNOWN)
 def test_known_order(check, name, stack):
     check(KNOWN[name].split(), stack, sellers=60)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("number", range(len(STACKS)))
 def test_random_order(check, seeded, number):
     check(random_steps(seeded, months=4), STACKS[number], sellers=60)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("stack", STACKS[2:], ids=["django-shop", "spring-shop"])
 def test_weeks_become_months__and_the_last_weeks_balance_and_late_sale_are_paid(shop_on, stack):
     def sell(day, amount):

@@ -1,4 +1,3 @@
-# ctest: LABEL histories TIMEOUT 5400 TAKES 1200 BUSY
 """No order of events pays a payee twice, or after a stop. README.md says how to run one history alone."""
 
 import os
@@ -6,11 +5,13 @@ import secrets
 
 import pytest
 
-import history
+import history_events
 from accounts import Bank
 from deployment import Deployment
 from outboxes import app_on
 from search import Search
+
+pytestmark = [pytest.mark.early, pytest.mark.timeout(5400)]
 
 STACKS = ["python on postgresql", "java on mysql", "python on mysql", "java on postgresql"]
 EXAMPLE = "python on postgresql: plain release backup cancel restore work"
@@ -40,7 +41,7 @@ def check(request, postgres, kafka, build, folder):
         if not failures:
             return
         if len(failures[0][0]) > SHORT_ENOUGH and len(month.histories) > 1:
-            failures = live_through(history.shortenings(month, failures[0][0]), stack) or failures
+            failures = live_through(history_events.shortenings(month, failures[0][0]), stack) or failures
         shortest, rule, _ = failures[0]
         pytest.fail(f"{summary}. {rule}\nLEASE_TEST_HISTORY='{stack}: {month.describe(shortest)}'", pytrace=False)
 
@@ -49,9 +50,10 @@ def check(request, postgres, kafka, build, folder):
 
 def test_one_history(check):
     stack, _, text = os.environ.get("LEASE_TEST_HISTORY", EXAMPLE).partition(":")
-    check(history.parse(text), stack)
+    check(history_events.parse(text), stack)
 
 
+@pytest.mark.default_for("restored", "adopted", "older-backup")
 @pytest.mark.parametrize(
     ("name", "stack", "more_payees"),
     [
@@ -63,17 +65,15 @@ def test_one_history(check):
     ids=["restored", "adopted", "older-backup", "merged"],
 )
 def test_sample(check, seeded, name, stack, more_payees):
-    check(history.known_month(name, seeded, more_payees), stack)
+    check(history_events.known_month(name, seeded, more_payees), stack)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("number", range(len(STACKS)))
 def test_each_pair_of_a_payees_events(check, seeded, number):
-    check(history.payee_pairs(seeded, has_opening=number >= 2, half=number % 2), STACKS[number])
+    check(history_events.payee_pairs(seeded, has_opening=number >= 2, half=number % 2), STACKS[number])
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("order", history.month_orders(), ids="-".join)
+@pytest.mark.parametrize("order", history_events.month_orders(), ids="-".join)
 def test_each_pair_of_the_months_events(check, seeded, order):
-    stack = STACKS[history.month_orders().index(order) % len(STACKS)]
-    check(history.random_month(history.steps_around(order, seeded), seeded, 80), stack)
+    stack = STACKS[history_events.month_orders().index(order) % len(STACKS)]
+    check(history_events.random_month(history_events.steps_around(order, seeded), seeded, 80), stack)

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1200 TAKES 90
 """The clients, installed outside the checkout, run the programs in their guides."""
 
 import pytest

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1200 TAKES 90
 """The starter and the test kit as Maven installs them: the metadata, and the Spring Boot versions that they fit."""
 
 import json

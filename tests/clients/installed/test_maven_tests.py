@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 90 BUSY
 """`mvn test` in a clone runs each of the Java client's own tests, and those of the Spring kit on H2."""
 
 import re

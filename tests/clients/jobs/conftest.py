@@ -5,10 +5,8 @@ import pytest
 from frameworks import client_of, stack_of
 from royalties import royalty_shop
 
-slow = pytest.mark.slow
 
-
-@pytest.fixture(scope="module", params=["postgresql", pytest.param("any_mysql", marks=slow)])
+@pytest.fixture(scope="module", params=["postgresql", "any_mysql"])
 def shop(request, place):
     with royalty_shop(request.param, request, place) as shop:
         yield shop
@@ -20,7 +18,7 @@ def client(place):
         yield client
 
 
-@pytest.fixture(params=["django", pytest.param("sqlalchemy", marks=slow), pytest.param("driver", marks=slow)])
+@pytest.fixture(params=["django", "sqlalchemy", "driver"])
 def stack(request, shop):
     with stack_of(shop, request.param) as stack:
         yield stack

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 60
 """A chunk that is marked for rollback, in each line of Spring Batch."""
 
 from pathlib import Path

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 1200 TAKES 170
 """A period's bounds mean the same hours to a job's code and its watch, whatever the column, the driver and the host."""
 
 import datetime

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 1200 TAKES 200
 """rules/calls.txt, rules/spellings.txt and changes of a zone or a clock, through both clients and both kits."""
 
 import contextlib

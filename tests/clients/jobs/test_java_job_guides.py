@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1200 TAKES 60
 """The programs of the pages for Spring Batch and plain Java, in the application guides/Guided.java."""
 
 import shlex

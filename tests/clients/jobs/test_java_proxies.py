@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 90
 """A Java job behind a routing DataSource, PgBouncer, and AWS's wrapper without its plugins."""
 
 import re

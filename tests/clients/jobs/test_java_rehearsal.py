@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 1800 TAKES 400 BUSY
 """Rehearses the job shapes of java/, each in a faulty and a corrected form, in the Java test kit. No broker runs."""
 
 import pytest

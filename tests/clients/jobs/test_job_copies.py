@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 600 TAKES 60
 """A job in a copy of its database, on the same coordinator as the original."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 600 TAKES 20
 """A job after a dump was restored over its database."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 120
 """A job meets changes that fire no trigger, a migration of a watched table, and a failover."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 70
 """The jobs of both clients with their tables in the coordinator's database, where nothing is pinned."""
 
 import pytest

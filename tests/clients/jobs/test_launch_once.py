@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 70
 """The programs of job-once.md, as a scheduler launches them."""
 
 import datetime

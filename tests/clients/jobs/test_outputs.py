@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 1200 TAKES 120
 """Output that has no column with the period's name, and rows that a job must never discard."""
 
 import datetime

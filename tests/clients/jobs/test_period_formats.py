@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 600 TAKES 30
 """An output that stores its month as 202611: the job names the format to use, and that advice works."""
 
 import secrets

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 1200 TAKES 240
 """What a call of a Python job does in each situation, and with each mistake in the user's code."""
 
 import contextlib
@@ -52,6 +51,7 @@ def test_another_host__is_no_error(place, job):
     assert outcomes == [Outcome.ELSEWHERE] * 2 and job.paid() == ALL_AT_70
 
 
+@pytest.mark.default_for("any_mysql-django")
 def test_same_basis__continues_with_another_chunk_size(job):
     job.fail_at(20)
     job.shop.query("UPDATE contract SET memo = 'not guarded'")
@@ -72,6 +72,9 @@ def test_nothing_committed__begins_although_an_audit_row_was(job):
     assert (job(), job.paid()) == (Outcome.FINISHED, ALL_AT_60)
 
 
+@pytest.mark.default_for(
+    "any_mysql-django-UPDATE contract SET rate = 60", "any_mysql-django-INSERT INTO share VALUES (7, 1, 'bo')"
+)
 @pytest.mark.parametrize("edit", ["UPDATE contract SET rate = 60", "INSERT INTO share VALUES (7, 1, 'bo')"])
 def test_changed_basis__starts_over(job, edit):
     job.fail_at(20)
@@ -121,6 +124,7 @@ def test_all_work_committed__finishes_at_one_rate_although_rows_were_edited(plac
     assert result_of(place, job.run, "finished")["basis"] == "unchanged"
 
 
+@pytest.mark.default_for("any_mysql-django-_finish_checked", "any_mysql-django-mark_finished")
 @pytest.mark.parametrize("lost", ["_finish_checked", "mark_finished"])
 def test_crash_around_the_finish__finishes_once(place, job, monkeypatch, lost):
     owner = leasehold.Run if lost == "_finish_checked" else leasehold._job.store.job_store.JobStore
@@ -158,7 +162,6 @@ def test_rows_in_use__queues_and_then_shows_in_stuck(place, job, caplog):
         assert (queued.result(), stuck(place, job)) == (Outcome.FINISHED, "")
 
 
-@pytest.mark.slow
 def test_open_edit__shows_in_stuck(place, job):
     with contextlib.closing(job.shop.connect()) as editor:
         editor.cursor().execute("BEGIN")
@@ -181,6 +184,7 @@ def test_cancel__stops_it_until_a_retry(place, job):
     assert (job(), job.paid()) == (Outcome.FINISHED, ALL_AT_70)
 
 
+@pytest.mark.default_for("any_mysql-django")
 def test_restored_database__is_not_taken_for_finished_or_paid_again(place, job):
     job()
     job.shop.query(f"DELETE FROM leasehold_job WHERE run = 'settlement/{job.run}'")
@@ -219,6 +223,7 @@ def test_wrong_position__commits_nothing(job, result, error):
     assert job.paid()[0] == 0
 
 
+@pytest.mark.default_for("any_mysql-django")
 def test_chunk_that_commits_and_then_fails__is_not_repeated(job, stack):
     only(stack, "Driver", "SqlAlchemy")
 
@@ -234,6 +239,7 @@ def test_chunk_that_commits_and_then_fails__is_not_repeated(job, stack):
     assert (job(discard=job.discard), job.paid()) == (Outcome.FINISHED, ALL_AT_70)
 
 
+@pytest.mark.default_for("any_mysql-django")
 def test_chunk_that_rolls_back__does_not_advance(job, stack):
     is_django = type(stack).__name__ == "Django"
     job.hooks[10] = lambda chunk: chunk.connection.set_rollback(True) if is_django else chunk.connection.rollback()
@@ -313,6 +319,7 @@ def test_parts_elsewhere__commit_once_and_stop_with_their_attempt(wide_job):
     assert (job(parts=2, dispatch=dispatch), job.paid()) == (Outcome.FINISHED, ALL_AT_70)
 
 
+@pytest.mark.default_for("any_mysql-django")
 def test_successor__fences_a_holder_that_has_no_pin(job):
     def take_over(_):
         job.shop.query(

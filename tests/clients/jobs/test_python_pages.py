@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 1200 TAKES 60
 """Runs the programs of the Python job pages as they stand: settlements, transfers, the rehearsal and the ledger."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 1200 TAKES 300
 """A Python job that declares its calendar, output, check, readiness, version or the job before it."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 60
 """A Python job beside a replica, and on a server that does not show which tables a transaction has used."""
 
 import contextlib

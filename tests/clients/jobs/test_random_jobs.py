@@ -1,4 +1,3 @@
-# ctest: LABEL mysql,slow TIMEOUT 3600 TAKES 400 BUSY
 """Two hosts call a job on a timer, under random faults. The application's tables must show each month paid once."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL mysql,slow TIMEOUT 5400 TAKES 2000 BUSY
 """A year of a job, its release and its Senders on two hosts, under random faults and deployments.
 
 The operator does only what `stuck` says. A seller has two contracts: the odd one is paid in KRW, for which the bank has
@@ -36,6 +35,8 @@ from shops import mysql_shop, postgresql_shop
 from spring_builds import OPTIONAL, compile_java, join, libraries, starter
 from system import temporary_folder
 from waiting import eventually
+
+pytestmark = [pytest.mark.early, pytest.mark.timeout(5400)]
 
 HERE = Path(__file__).with_name("year")
 CONTRACTS, MONTHS = 60, 16

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 1800 TAKES 350
 """Runs the JUnit tests of java/: jobs in Spring, in plain JDBC, around Spring Batch and in the kit."""
 
 import pytest
@@ -6,9 +5,10 @@ import pytest
 from royalties import royalty_shop
 from spring_job_runner import check, junit
 
-slow = pytest.mark.slow
+pytestmark = pytest.mark.early
 
 
+@pytest.mark.default
 @pytest.mark.repeats
 def test_barriers(place, request, postgres):
     """Those that need Spring, Batch or a server. clients/java/tests has the others."""
@@ -17,14 +17,12 @@ def test_barriers(place, request, postgres):
         check(place, request, postgres, shop, 3, [*tests, "JobTest#aRestoredDatabaseIsNotPaidAgain"])
 
 
-@slow
 @pytest.mark.parametrize(("server", "boot"), [("postgresql", 4), ("any_mysql", 3)])
 def test_jobs_and_batch(place, request, postgres, server, boot):
     with royalty_shop(server, request, place) as shop:
         check(place, request, postgres, shop, boot)
 
 
-@slow
 @pytest.mark.parametrize("boot", [3, 4])
 def test_kit(boot):
     assert junit(boot, ["JobKitTest"], {}) == 4

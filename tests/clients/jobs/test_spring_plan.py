@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 1800 TAKES 350
 """Jobs with a calendar and declared output in Java: the JUnit tests of java/, and an application that is ended."""
 
 import datetime
@@ -15,8 +14,6 @@ from services import state_of
 from spring_builds import CLIENTS, compile_java, join, kit, libraries, starter
 from spring_plan_runner import check_on
 from waiting import eventually
-
-slow = pytest.mark.slow
 
 
 def test_calendars(place, request):
@@ -54,7 +51,6 @@ def await_text(child, text):
     eventually(lambda: text in child.log_tail(999), 300, text, every=0.1)
 
 
-@slow
 def test_sigterm__stops_at_the_next_chunk_and_thaws_while_other_tasks_run(place, shop, timers):
     month = f"{datetime.datetime.now(datetime.UTC).replace(day=1) - datetime.timedelta(days=1):%Y-%m}"
     child = timers("job=ended", f"first={month}")
@@ -70,7 +66,6 @@ def test_sigterm__stops_at_the_next_chunk_and_thaws_while_other_tasks_run(place,
     assert shop.query(f"SELECT count(*), sum(rate) FROM earning WHERE period = '{month}'") == [(40, 2400)]
 
 
-@slow
 @pytest.mark.parametrize(
     ("setting", "cause"),
     [("first=2024-6", 'invalid first period "2024-6"'), ("zone=KST", "invalid zone"), ("output=a", "invalid output")],

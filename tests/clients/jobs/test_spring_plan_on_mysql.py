@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 400
 """The JUnit tests of test_spring_plan.py on MySQL and MariaDB."""
 
 import pytest

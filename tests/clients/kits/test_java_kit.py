@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 80
 """The Java test kit answers the conformance probe as a real system does. Replay with LEASE_TEST_SEED."""
 
 import os

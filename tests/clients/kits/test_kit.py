@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 60
 """The Python test kit: its guide, tests' own transactions, and random commands beside the real coordinator."""
 
 import asyncio

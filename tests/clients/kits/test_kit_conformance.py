@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 600 TAKES 10
 """The conformance cases that need no Kafka, process or SQL of their own, run against the Python test kit."""
 
 import queue

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 200
 """Shapes of Django settlements, each in a faulty and a corrected form, under the kit's rehearsal."""
 
 import contextlib
@@ -12,7 +11,6 @@ from frameworks import django, leasehold, stack_of
 from rehearsed_models import MODELS, Log, Payout, Receipt, Sale, Summary, Wallet, models, shop_with_models
 from royalties import execute
 
-slow = pytest.mark.slow
 SALES, PAGE = 14, 4
 JUNE = leasehold.Calendar("month", first="2026-06", zone="Asia/Seoul")
 
@@ -177,7 +175,7 @@ class Market:
         self.bank.clear()
 
 
-@pytest.fixture(scope="module", params=["sqlite", pytest.param("postgresql", marks=slow)])
+@pytest.fixture(scope="module", params=["sqlite", "postgresql"])
 def shop(request):
     yield from shop_with_models(request)
 

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 150
 """The rehearsal's edits: jobs that pay at two rates after an edit, and correct ones that look alike."""
 
 import datetime

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 200
 """The tests of test_rehearsal.py on MySQL and MariaDB."""
 
 import pytest

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1500 TAKES 450
 """Debian's Prometheus and Alertmanager, with Compose's rules and configuration, at their default times."""
 
 import contextlib

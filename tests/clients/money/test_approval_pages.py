@@ -1,4 +1,3 @@
-# ctest: LABEL console,long TIMEOUT 1200 TAKES 150
 """Each example's approval page in a real Chromium. The pictures are in build/test-files/."""
 
 import contextlib
@@ -12,6 +11,8 @@ from example_approver import Approver
 from example_database import OWNER
 from example_shops import SERVERS, add_sellers, copied_shop, sell
 from waiting import eventually
+
+pytestmark = pytest.mark.long
 
 WHO = ("--actor", "ann", "--reason", "a test")
 # Sends an approval from the present page, with the token against forgery that this page has, if it is wanted.

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 300 TAKES 3
 """never_connected with the errors of real HTTP libraries. ConnectErrorsTest.java has Java's."""
 
 import asyncio
@@ -14,6 +13,8 @@ from applications import python_environment
 from cache import cached
 from frameworks import leasehold
 from processes import run
+
+pytestmark = pytest.mark.default
 
 LIBRARIES = ["aiohttp==3.14.5", "httpx==0.29.0"]
 

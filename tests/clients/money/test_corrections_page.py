@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 200
 """docs/jobs/corrections.md: its code, in each example, pays the three months of its table."""
 
 import shlex

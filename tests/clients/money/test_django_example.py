@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 300
 """examples/django: `./dev example django`, the example's own tests, and what its two pages promise beyond the story."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 240
 """From empty servers to a sent transfer and a quarantined file, with the manual's commands and examples/django.
 
 Each login has only the privileges that `apply` prints, and the broker enforces only the printed ACLs."""

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 60
 """Two applications on one coordinator give a job, or a release, the same name."""
 
 import shlex
@@ -49,6 +48,7 @@ def test_newcomer__takes_no_period_and_is_told_to_rename(month, request, tmp_pat
         assert (newcomer.compute(month.job, "2026-08", SEALED) == "finished") == (choice == "retire")
 
 
+@pytest.mark.default_for("postgresql-django")
 def test_newcomers_release__does_not_replace_the_established_one(month, request, tmp_path):
     month.earn({"ann": "10"})
     assert (month.compute(), month.release()) == ("finished", "finished")

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 600 TAKES 30
 """A seal, a release and a Sender in both kits, on a database without an outbox."""
 
 import pytest

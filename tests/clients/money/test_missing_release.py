@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 600 TAKES 30
 """An application has [transfers] and a sealed job, but nobody has scheduled the release."""
 
 from leasectl import YES

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 1200 TAKES 120
 """Leasehold is installed anew, while the application's database keeps its fences, jobs and transfers."""
 
 import contextlib
@@ -131,6 +130,7 @@ def test_half_done_period__is_named_and_paid_once(old, install, bank, client):
     assert old.app.query("SELECT count(*), count(DISTINCT payee) FROM royalty") == [(3, 3)]
 
 
+@pytest.mark.default_for("postgresql-driver")
 @pytest.mark.parametrize("client", ["driver", "java"])
 def test_transfers__are_held_until_adopted_and_nobody_is_paid_again(old, install, bank, client):
     def release(payer, period):

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 300
 """Output that cannot be discarded, after a change halfway; and what `stuck` says of a job that comes after another."""
 
 import pytest

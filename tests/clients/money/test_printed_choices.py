@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 3000 TAKES 300
 """Each choice that `stuck` prints for a job or a transfer is run in the state that prints it, and must succeed."""
 
 import functools
@@ -50,6 +49,7 @@ def report(month, finding):
     month.place.database.query(age)
 
 
+@pytest.mark.default_for("postgresql-django")
 def test_late_rows_of_a_released_period__offer_a_redo_that_runs_and_names_the_loss(month):
     report(month, "late_rows")
     outdated = month.ctl("dismiss", month.run, "--finding", "finished_in_copy", "--actor", "ann", "--reason", "stopped")

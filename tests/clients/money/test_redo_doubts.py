@@ -1,8 +1,9 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 40
 """An operator follows what `leasectl stuck` says about the redo of a released period."""
 
 import re
 import shlex
+
+import pytest
 
 from leasectl import NO, YES
 
@@ -90,6 +91,7 @@ def test_refund_in_a_sealed_payout__is_reported_and_the_redo_names_its_loss(mont
     assert "refund" in month.ctl("start-over", month.run, "--discard", *WHO).check(YES).err
 
 
+@pytest.mark.default_for("postgresql-django")
 def test_redo_of_a_corrected_period__says_so_and_waits(month):
     month.earn({"ann": 70})
     assert month.compute() == "finished"

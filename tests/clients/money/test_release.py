@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 1800 TAKES 250
 """A seal, its release and its transfers, in both clients and on each server."""
 
 import pytest

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 600 TAKES 60
 """The first release under a login that has only the rights to rows. Each failure is listed, until a DBA has helped."""
 
 import re

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 1800 TAKES 470
 """What goes wrong around a release: refusals, redos and outages. The operator does what `stuck` says."""
 
 import shlex
@@ -121,6 +120,7 @@ def test_close_before_paying__lets_one_operator_pay_and_stops_the_release(month)
     assert (month.release(seal), enqueued(month)) == ("stopped", [])
 
 
+@pytest.mark.default_for("postgresql-django")
 def test_negative_payouts__have_their_own_advice_and_hide_no_closed_account(month):
     sealed(month, {"a-negative": -4, "z's closed": 3, "paid": 5})
     month.bank.fate = lambda reference: "refused" if "closed" in reference else "ok"
@@ -276,6 +276,7 @@ def test_release_that_has_enqueued_nothing__does_not_hold_up_a_redo(month):
     assert "may have sent money" in month.ctl("start-over", month.run, "--discard", *WHO).check(1).err
 
 
+@pytest.mark.default_for("postgresql-django")
 def test_release_that_has_sent_an_earlier_seal__holds_up_a_redo(month):
     sealed(month, {"a": 1})
     month.release()

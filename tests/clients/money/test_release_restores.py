@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 300
 """A release and its transfers after a restore of the application's database, and in a copy of it."""
 
 import pytest
@@ -36,6 +35,7 @@ def follow_restore_advice(month):
     month.follow(problem, "restored")
 
 
+@pytest.mark.default_for("postgresql-django-released-no")
 @pytest.mark.parametrize(("moment", "lookup"), [("sealed", "no"), ("released", "no"), ("released", "yes")])
 def test_restore__pays_nobody_again_although_the_bank_has_forgotten_its_keys(month, moment, lookup):
     month.earn(PAYEES)

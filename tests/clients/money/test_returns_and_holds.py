@@ -1,5 +1,6 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 300
 """Returns, holds and currencies with the real coordinator. The operator does what `stuck` says."""
+
+import pytest
 
 from leasectl import NO, YES
 from payers import KIND
@@ -70,6 +71,7 @@ def dispute(month, *payees):
     month.await_counts(undecided=len(payees))
 
 
+@pytest.mark.default_for("postgresql-django")
 def test_notice_with_another_id__pays_nobody_until_an_operator_has_asked_the_bank(month):
     pay(month, {"back": 1, "kept": 2}, "yes")
     dispute(month, "back", "kept")

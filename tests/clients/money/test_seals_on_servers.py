@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 60
 """Every row of rules/seals.txt and redos.txt on each server, in both clients. The kits stand in for the coordinator."""
 
 import importlib
@@ -44,6 +43,7 @@ def rows(shop, results):
     return selected
 
 
+@pytest.mark.default_for("mariadb-particular")
 def test_python(shop, rows):
     with stack_of(shop, "driver") as stack:
         for row in rows:
@@ -51,13 +51,13 @@ def test_python(shop, rows):
                 seals.check(payroll, *row)
 
 
+@pytest.mark.default_for("mariadb-particular")
 def test_java(shop, results, rows):
     environment = {"PAYROLL_DATABASE": shop.jdbc_url, "PAYROLL_PAYEE": f"varchar(40) {shop.collation}"}
     environment |= {"PAYROLL_LACKS": shop.lacks, "PAYROLL_RESULTS": results}
     assert run_java("SealsTest#seals", environment=environment) == len(rows)
 
 
-@pytest.mark.slow
 def test_redos_in_python(shop):
     with stack_of(shop, "driver") as stack:
         checks = (redos.test_redo, redos.test_carried_amount, redos.test_paid_marks)
@@ -67,7 +67,6 @@ def test_redos_in_python(shop):
                     check(payroll, row)
 
 
-@pytest.mark.slow
 def test_redos_in_java(shop):
     environment = {"PAYROLL_DATABASE": shop.jdbc_url, "PAYROLL_PAYEE": f"varchar(40) {shop.collation}"}
     assert run_java("RedosTest", environment=environment) > len(redos.REDOS + redos.CARRIED)

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 150
 """A worker leaves the connections that a failover has made read-only, and needs no restart."""
 
 import contextlib

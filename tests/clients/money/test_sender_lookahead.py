@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 90
 """A Sender's worker claims transfers in advance by default. A pause and the kind's rate must still reach the bank."""
 
 import threading
@@ -27,6 +26,7 @@ def count(month, state):
     return month.place.database.value(query, [month.kind, state])
 
 
+@pytest.mark.default_for("postgresql-django")
 def test_pause__takes_back_what_was_claimed_in_advance(month):
     def answer_slowly(_reference):
         time.sleep(0.1)

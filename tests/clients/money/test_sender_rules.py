@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 60
 """rules/transfers.txt through both Senders, with the real coordinator and outbox, on each server."""
 
 import transfer_rules

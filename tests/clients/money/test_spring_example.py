@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 2400 TAKES 480
 """examples/spring: `./dev example spring`, the example's own tests, and what its pages promise beyond the story."""
 
 import contextlib

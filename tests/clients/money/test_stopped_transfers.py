@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 150
 """An operator stops transfers. Here the outbox's remedies send money or drop it, and must say so."""
 
 import json

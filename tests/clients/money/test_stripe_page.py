@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 600 TAKES 10
 """The code of money-stripe.md with Stripe's SDK, against stripe_server.py. The kit stands in for the coordinator."""
 
 import contextlib

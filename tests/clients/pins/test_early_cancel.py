@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 600 TAKES 10
 """A cancel that comes between the grant and the pin finds nothing to revoke. The holder must learn of it before it
 writes, even if it covers no rows and so has nothing else to tell the coordinator."""
 

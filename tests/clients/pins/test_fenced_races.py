@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 3600 TAKES 140
 """The random race, with results that go to a fenced table on connections that no client sees."""
 
 import contextlib
@@ -40,7 +39,7 @@ class BareWriter:
                 raise StoppedError("conflict" if code in CONFLICTS else "LeaseLost", error) from error
 
 
-@pytest.fixture(scope="module", params=["postgresql", "mariadb", pytest.param("mysql", marks=pytest.mark.slow)])
+@pytest.fixture(scope="module", params=["postgresql", "mariadb", "mysql"])
 def shop(request, place):
     with shop_on(request.param, request) as shop:
         yield shop.guard(place)
@@ -52,7 +51,7 @@ def race(place, shop):
         yield Race(BareWriter(place, shop), operator, shop, new_chance())
 
 
-@pytest.mark.parametrize("claims", [20, pytest.param(300, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("claims", [20, 300])
 def test_fenced_table__takes_no_result_over_changed_rows(place, shop, race, claims):
     place.ctl("guard", "fence", "payout", "--app-database", shop.url)
     try:
@@ -61,6 +60,5 @@ def test_fenced_table__takes_no_result_over_changed_rows(place, shop, race, clai
         place.ctl("guard", "remove", "--fenced", "payout", "--app-database", shop.url)
 
 
-@pytest.mark.slow
 def test_checker__finds_wrong_results_in_a_table_that_is_not_fenced(race):
     assert race.play(Race.wrong_claims).wrong_claims()

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 40
 """Django's and Flyway's own migrations over a guarded table, forward, back and forward again, with no repair."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 3600 TAKES 240 BUSY
 """One run names a million rows of the application's database, with the client and the servers at their defaults."""
 
 import contextlib

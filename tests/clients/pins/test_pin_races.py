@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 15
 """A sample of test_pin_races_in_full.py, on MariaDB and a PostgreSQL database apart from the coordinator's."""
 
 from holders import PythonHolder

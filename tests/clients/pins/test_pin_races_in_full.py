@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 3600 TAKES 300
 """Every interleaving of an edit and a start, and a long random race. Replay with LEASE_TEST_SEED."""
 
 from holders import PythonHolder

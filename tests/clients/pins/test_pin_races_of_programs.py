@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 3600 TAKES 240
 """Interleavings and the random race through a Spring application and `leasectl run`. Replay with LEASE_TEST_SEED."""
 
 import contextlib

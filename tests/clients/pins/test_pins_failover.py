@@ -1,4 +1,3 @@
-# ctest: LABEL clients,failover,slow TIMEOUT 1800 TAKES 150
 """A run while the application's database fails over or restarts. Clients reach it through one address, which moves."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL mysql,slow TIMEOUT 3600 TAKES 450 BUSY
 """The Python client's pins and gate, and the races of every client, on MySQL itself."""
 
 import pytest

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 20
 """Each client continues a run that another began, over a pin and a watched query with every common type of column."""
 
 import pytest
@@ -29,7 +28,7 @@ OWN_COLUMNS = {
 BASIS = {"resource": "contract/*", "watch": "SELECT t.*, t.c0 FROM terms t; -- what the run's rates come from\n"}
 
 
-@pytest.fixture(scope="module", params=["postgresql", "mariadb", pytest.param("mysql", marks=pytest.mark.slow)])
+@pytest.fixture(scope="module", params=["postgresql", "mariadb", "mysql"])
 def settler(request, place, postgres):
     server = postgres if request.param == "postgresql" else request.getfixturevalue(f"{request.param}_server")
     settler = Settler(place, database := server.create_database())

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 40
 """Each client pins the rows of its own schema or database, where several guard the same type."""
 
 import contextlib

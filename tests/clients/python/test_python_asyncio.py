@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 40
 """The Python client under asyncio, with asyncpg, async psycopg and SQLAlchemy on either."""
 
 import asyncio

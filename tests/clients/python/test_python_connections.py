@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 50
 """The Python client reads what the run reads, and leaves the application's connections and pools as they were."""
 
 import contextlib

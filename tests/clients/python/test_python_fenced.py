@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 10
 """A settlement writes its payouts into a fenced table and is cancelled halfway. Nothing more commits."""
 
 import contextlib
@@ -23,7 +22,7 @@ class Payout(django.db.models.Model):
         app_label, db_table = "fenced", "payout"
 
 
-@pytest.fixture(scope="module", params=["postgresql", pytest.param("mariadb", marks=pytest.mark.slow)])
+@pytest.fixture(scope="module", params=["postgresql", "mariadb"])
 def shop(request, place):
     yield from fenced_shop(request.param, request, place)
 

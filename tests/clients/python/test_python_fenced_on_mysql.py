@@ -1,4 +1,3 @@
-# ctest: LABEL mysql,slow TIMEOUT 900 TAKES 40
 """The Python client's fenced tables, on MySQL itself."""
 
 import pytest

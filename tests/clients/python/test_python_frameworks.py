@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 40
 """The Python client with Django's connections, gevent, OpenTelemetry, and a guard in the coordinator's database."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 40
 """The programs of the Python pages on frameworks, guards and watches."""
 
 from applications import python

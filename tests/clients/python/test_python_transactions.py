@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 35
 """A lease and its transaction end together, in Django, SQLAlchemy and psycopg 2 and 3."""
 
 import pytest

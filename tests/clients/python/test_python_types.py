@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 600 TAKES 30
 """A user's type checker accepts each form of `database`, `watch` and `output`, and finds the usual mistakes."""
 
 import runpy

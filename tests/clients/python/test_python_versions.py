@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 600 TAKES 10
 """The oldest frameworks that the Python client supports, and what it says to older ones."""
 
 import subprocess

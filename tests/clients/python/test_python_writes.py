@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 15
 """Whichever way a framework sends a write, it commits while the run is live, and not after a revocation."""
 
 import asyncio
@@ -132,7 +131,6 @@ def test_copy__in_sqlalchemy(shop, contract, pays_only_while_live, method, endin
     pays_only_while_live(engine, write)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_debug", [False, True])
 @pytest.mark.parametrize("method", ["copy_from", "copy_expert"])
 def test_copy__in_django_over_psycopg2(place, shop, contract, name, method, is_debug):

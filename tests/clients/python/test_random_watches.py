@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 40
 """A watched query's result never differs under `unchanged`, over random schemas, edits, cascades and DDL.
 
 The checker reads the rows themselves on a connection of its own. Replay with LEASE_TEST_SEED.

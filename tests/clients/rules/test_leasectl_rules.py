@@ -1,4 +1,3 @@
-# ctest: LABEL client-rules TIMEOUT 120
 """leasectl run follows digests.txt and watch.sql. The other tables are about statements, which it does not see."""
 
 import json
@@ -7,6 +6,8 @@ import subprocess
 import pytest
 
 from rule_tables import HERE, rows
+
+pytestmark = pytest.mark.default
 
 
 @pytest.fixture

@@ -1,10 +1,13 @@
-# ctest: LABEL client-rules TIMEOUT 600 TAKES 20
 """The tests in clients/python/tests and clients/java/tests: the rule tables, and the invariants of jobs and money."""
 
 import re
 
+import pytest
+
 from own_suites import run_java, run_python
 from rule_tables import rows
+
+pytestmark = [pytest.mark.default, pytest.mark.early]
 
 
 def test_python():

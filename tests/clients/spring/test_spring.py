@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1200 TAKES 90
 """The starter as Maven installs it, in the example of 0.2.0 on Spring Boot 3, with the bean of spring.md."""
 
 import json

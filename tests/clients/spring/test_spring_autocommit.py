@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1200 TAKES 120
 """Runs junit/AutocommitTest.java on PostgreSQL and MariaDB, or on the MySQL that LEASE_TEST_MYSQL names."""
 
 import pytest

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 240
 """The example application on its own PostgreSQL and MariaDB, or on the MySQL that LEASE_TEST_MYSQL names."""
 
 import contextlib

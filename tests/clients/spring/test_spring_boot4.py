@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 70
 """All of test_spring_transactions.py on Spring Boot 4, with Spring Batch 6 and Hibernate 7."""
 
 import subprocess

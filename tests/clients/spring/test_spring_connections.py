@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 1200 TAKES 110
 """Runs connections/ on PostgreSQL and MariaDB, or the MySQL of LEASE_TEST_MYSQL."""
 
 import pytest
@@ -6,8 +5,6 @@ import pytest
 from connections_runner import check
 
 
-@pytest.mark.parametrize(
-    ("server", "boot"), [("postgres", 3), pytest.param("any_mysql_server", 4, marks=pytest.mark.slow)]
-)
+@pytest.mark.parametrize(("server", "boot"), [("postgres", 3), ("any_mysql_server", 4)])
 def test_connections(place, request, server, boot):
     check(place, request.getfixturevalue(server), boot, request)

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 30
 """The Java client's digests agree with other clients' and with those that its last release stored."""
 
 import re

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,failover,slow TIMEOUT 900 TAKES 30
 """The application's database fails over, and the pool keeps its connections to the former primary."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1200 TAKES 100
 """The snippets of docs/clients/spring.md in one web application, which reaches Kafka through SASL over TLS."""
 
 import json

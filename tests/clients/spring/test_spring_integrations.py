@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1200 TAKES 150
 """Runs the JUnit tests in junit/ and in the guides, on Spring Boot 3 and 4."""
 
 import pytest

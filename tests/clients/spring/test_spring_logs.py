@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 600 TAKES 30
 """The client does not fill an application's log with Kafka's settings, and leaves the application's own Kafka alone."""
 
 import pytest

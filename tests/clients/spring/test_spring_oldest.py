@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 70
 """All of test_spring_transactions.py on the oldest Spring Boot that the starter accepts, with its own Kafka client."""
 
 import pytest

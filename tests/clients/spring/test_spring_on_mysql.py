@@ -1,4 +1,3 @@
-# ctest: LABEL mysql,slow TIMEOUT 1800 TAKES 70
 """test_spring_connections.py and the text of watched values, on MySQL itself."""
 
 import pytest

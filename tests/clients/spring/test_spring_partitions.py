@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 60
 """A partition of a leased Spring Batch job that runs in a second JVM, which has no lease of its own."""
 
 import pytest

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1500 TAKES 200
 """Spring on the application's own PostgreSQL and MariaDB, or on the MySQL that LEASE_TEST_MYSQL names."""
 
 import contextlib
@@ -103,6 +102,7 @@ def test_refusals__leave_the_lease_free(place, app, name):
     assert (app.rates(name), state_of(place, name), app.can_edit("album", 1)) == ([], "free", True)
 
 
+@pytest.mark.default_for("postgresql-own(pay wait)")
 @pytest.mark.parametrize("script", ["own(pay wait)", "run(helper(pay wait))", "connection(run(wait plain(gate pay)))"])
 def test_verify__stops_the_commit_of_a_revoked_run_that_the_coordinator_still_renews(place, app, name, script):
     with app.waiting(name, script) as answer:

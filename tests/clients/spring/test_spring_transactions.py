@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 50
 """A lease and its transaction end together, in Spring with JPA and Spring Batch, and on plain JDBC."""
 
 import json

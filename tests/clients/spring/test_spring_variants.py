@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 70
 """The endings of test_spring_transactions.py with JDBC's transaction manager, Kotlin beans, and the default TTL."""
 
 import pytest

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 600 TAKES 50
 """Spring verifies rows that are guarded in the coordinator's own database."""
 
 from applications import Application

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 90
 """Runs that watch a query: on plain JDBC, under Spring and in Spring Batch, on each driver and with a replica."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1200 TAKES 50
 """Shutdown waits for a scheduled run on a virtual thread, which Spring's scheduler does not do."""
 
 import re

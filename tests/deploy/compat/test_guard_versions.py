@@ -1,4 +1,3 @@
-# ctest: LABEL compat TIMEOUT 900
 """SQL for an application's database that differs from the latest release's must have a higher version.
 
 `leasectl guard add` loads only what is newer than the installed version, so any other change would never arrive.
@@ -10,6 +9,8 @@ from pathlib import Path
 import pytest
 
 import release
+
+pytestmark = pytest.mark.default
 
 SCRIPT = "coordinator/cli/guard/mysql/mysql_script.c"
 POSTGRESQL_VERSION = r"\.version\(\) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT (\d+)'"

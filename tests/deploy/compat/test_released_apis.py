@@ -1,4 +1,3 @@
-# ctest: LABEL compat TIMEOUT 300
 """The current clients and C headers offer everything that the released ones did."""
 
 import json

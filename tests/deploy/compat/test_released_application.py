@@ -1,4 +1,3 @@
-# ctest: LABEL compat TIMEOUT 1800 TAKES 150
 """An application through the upgrade from 0.7.0 or later: its set-up file, periods, transfers and files.
 
 The tests of one release, server and client share a deployment. Each has periods of its own.
@@ -10,6 +9,8 @@ from application_site import WHO, operate, reference, sites_of, upgraded_applica
 from leasectl import NO, YES
 from money_site import await_counts, earn, files, received
 from waiting import eventually
+
+pytestmark = [pytest.mark.default_for("0.8.0-postgresql-java", "0.8.0-mariadb-python"), pytest.mark.early]
 
 EARNINGS = [("a", 10, "KRW"), ("a", 10, "KRW"), ("a", 3, "USD"), ("b", 4000, "KRW")]
 DUE = {"a/KRW": [20], "a/USD": [3], "b/KRW": [4000]}

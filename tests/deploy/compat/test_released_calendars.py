@@ -1,4 +1,3 @@
-# ctest: LABEL compat TIMEOUT 1800 TAKES 700 BUSY
 """The calendars, the outbox and the files that release 0.5.0 stored, and its programs, through the upgrade."""
 
 import pytest
@@ -10,6 +9,8 @@ from test_released_jobs import (  # noqa: F401
     test_stored_periods__are_recognized_and_continued,
 )
 from waiting import eventually
+
+pytestmark = pytest.mark.early
 
 
 @pytest.fixture(scope="module", params=SERVERS)

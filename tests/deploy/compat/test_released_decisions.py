@@ -1,4 +1,3 @@
-# ctest: LABEL compat TIMEOUT 1800 TAKES 150
 """What operators have decided under release 0.8.0 holds after the upgrade: stops, differences and late changes."""
 
 import datetime

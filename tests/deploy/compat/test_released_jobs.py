@@ -1,4 +1,3 @@
-# ctest: LABEL compat TIMEOUT 1800 TAKES 700 BUSY
 """The periods and the outbox that release 0.4.0 stored, and its job programs, through the documented upgrade."""
 
 import sys
@@ -12,6 +11,8 @@ from waiting import eventually
 
 sys.path.insert(0, f"{release.ROOT}/clients/python/src")
 import leasehold
+
+pytestmark = pytest.mark.early
 
 each_client = pytest.mark.parametrize("client", CLIENTS)
 

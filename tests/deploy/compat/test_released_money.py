@@ -1,4 +1,3 @@
-# ctest: LABEL compat TIMEOUT 1800 TAKES 150
 """The seals, the transfers and the quarantine that release 0.6.0 stored, and its programs, through the upgrade.
 
 The tests of one server and client share a deployment. Each has periods of its own.

@@ -1,4 +1,3 @@
-# ctest: LABEL compat,slow TIMEOUT 900 TAKES 20
 """The released guards and gates on MySQL. A guard of 0.3.0 belonged to the whole server."""
 
 import contextlib

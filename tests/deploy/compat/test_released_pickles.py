@@ -1,4 +1,3 @@
-# ctest: LABEL compat TIMEOUT 300
 """A task queue may hold a released client's pickles during an upgrade, and may give its workers the new client's."""
 
 import pytest
@@ -21,6 +20,7 @@ DUMP = f"{VALUES}print(pickle.dumps(values).hex())"
 LOAD = f"{VALUES}print(pickle.loads(bytes.fromhex(sys.argv[1])) == values)"
 
 
+@pytest.mark.default_for("0.8.0")
 @pytest.mark.parametrize("commit", release.since("0.4.0"))
 def test_part__loads_in_the_other_version(commit):
     released, present = python(release.source(commit)), python()

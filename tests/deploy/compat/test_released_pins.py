@@ -1,4 +1,3 @@
-# ctest: LABEL compat TIMEOUT 3600 TAKES 600 BUSY
 """What a release left in an application's database, and its clients, through the upgrade of coordinator and guard.
 
 The tests of one release and server share a deployment, and go through its steps in order.
@@ -19,6 +18,8 @@ from leasectl import YES
 from place import Place
 from rolling import released_deployment
 from settlers import CHANGED, CLIENTS, PAYOUT, Settler
+
+pytestmark = pytest.mark.early
 
 TABLES = [
     "CREATE TABLE contract (id int PRIMARY KEY, rate int)",

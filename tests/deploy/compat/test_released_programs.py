@@ -1,4 +1,3 @@
-# ctest: LABEL compat,slow TIMEOUT 900 TAKES 250
 """Programs of each release since 0.2.0 against the current coordinator, with their own and current libraries."""
 
 import secrets

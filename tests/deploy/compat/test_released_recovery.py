@@ -1,4 +1,3 @@
-# ctest: LABEL compat TIMEOUT 900 TAKES 60
 """The recovery that release 0.3.0 documented for a refused run: delete its output and its keys, and clear its basis."""
 
 import pytest

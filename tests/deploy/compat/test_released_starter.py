@@ -1,4 +1,3 @@
-# ctest: LABEL compat,slow TIMEOUT 1800 TAKES 120
 """The Spring application of 0.2.0: through a rolling upgrade with its own starter, and then with the current one."""
 
 import contextlib

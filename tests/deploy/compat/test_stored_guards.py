@@ -1,4 +1,3 @@
-# ctest: LABEL compat TIMEOUT 600 TAKES 8
 """Guards with side rows that 0.2.0 stored, intact, renamed or damaged, through the migration."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL compat TIMEOUT 300 TAKES 5
 """The unfinished runs that release 0.3.0 stored are reported like new ones."""
 
 import release

@@ -1,4 +1,3 @@
-# ctest: LABEL compat TIMEOUT 900 TAKES 40
 """The current version carries on with what the release stored, and the released clients keep working against it.
 
 The tests share one upgraded deployment. The audit comes last so that it covers what the others did.
@@ -14,11 +13,11 @@ import pytest
 
 import release
 from audit import QUICK, Books
-from deployment import FILE_BYTES, HOLD, Deployment
 from fixtures import folder_of
 from kafka import jars
 from place import Place
 from processes import Child, run
+from released_deployment import FILE_BYTES, HOLD, Deployment
 from waiting import eventually
 
 

@@ -19,6 +19,8 @@ from engine import Engine, missing
 from processes import run
 from waiting import eventually
 
+pytestmark = [pytest.mark.long, pytest.mark.alone]
+
 COORDINATORS = ("coordinator-1", "coordinator-2")
 SERVICES = ("postgres", "kafka", "init") + COORDINATORS
 # From an empty machine to healthy takes 20 s here; the limit allows for a machine that is busy with other tests.

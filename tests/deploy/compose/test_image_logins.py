@@ -16,6 +16,8 @@ from identity_provider import AUDIENCE, IdentityProvider
 from kafka import jars
 from system import temporary_folder
 
+pytestmark = [pytest.mark.long, pytest.mark.alone]
+
 CLIENT, SECRET = "coordinator", secrets.token_hex(16)
 SECURITY = "org.apache.kafka.common.security"
 OAUTH = "listener.name.sasl.oauthbearer.sasl"

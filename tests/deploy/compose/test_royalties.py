@@ -13,6 +13,8 @@ from engine import Engine
 from test_compose import check_nothing_is_left, project, tell  # noqa: F401
 from waiting import eventually
 
+pytestmark = [pytest.mark.long, pytest.mark.alone]
+
 PROFILES = ("royalties",)
 EDIT = "/contracts/track/1?rate=60"
 REQUEST = """

@@ -1,4 +1,3 @@
-# ctest: LABEL packages,long TIMEOUT 300
 """What is in the packages: the right files with the right modes, configuration that is known as such, confined services, a true bill of materials."""
 import hashlib
 import json
@@ -13,6 +12,8 @@ import pytest
 import kafka
 from debian import PACKAGES, ROOT
 from processes import run
+
+pytestmark = pytest.mark.long
 
 # What each package is there for, and what it needs to do that.
 EXPECTED = {

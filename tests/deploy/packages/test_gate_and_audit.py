@@ -1,4 +1,3 @@
-# ctest: LABEL packages,long TIMEOUT 600 TAKES 20
 """The topic gate, the results reader and the audit work from the packages alone."""
 
 import json
@@ -7,6 +6,8 @@ import pytest
 
 from pages import ROOT, snippets
 from processes import run
+
+pytestmark = pytest.mark.long
 
 
 @pytest.fixture

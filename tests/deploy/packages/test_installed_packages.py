@@ -1,4 +1,3 @@
-# ctest: LABEL packages,long TIMEOUT 900 TAKES 50
 """The packages in a system that has nothing else: they install, a coordinator works there by the configuration that comes with them, and
 what is left after their removal is configuration. And strangers' programs are built with the library's.
 
@@ -16,6 +15,8 @@ import stranger
 from debian import System, on_this_machine
 from processes import Child
 from waiting import eventually
+
+pytestmark = pytest.mark.long
 
 CONFIGURATION = "/etc/leasehold/coordinator.conf"
 CTL = ("leasectl", "--config", CONFIGURATION)

@@ -1,8 +1,11 @@
-# ctest: LABEL packages,long TIMEOUT 3000 TAKES 200 ALONE
 """Two builds in different folders, at different times, give the same packages byte for byte: what `./dev package check` says."""
 import subprocess
 
+import pytest
+
 from debian import ROOT
+
+pytestmark = [pytest.mark.long, pytest.mark.alone]
 
 
 def test_packages_are_the_same_from_another_folder():

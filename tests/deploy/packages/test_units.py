@@ -1,4 +1,3 @@
-# ctest: LABEL packages,long TIMEOUT 1200 TAKES 180
 """The packaged units work under a real systemd, with their sandboxes in force, in a systemd-nspawn container."""
 
 import json
@@ -16,6 +15,8 @@ from pages import snippet
 from processes import Child, descendants, run
 from test_installed_packages import CTL, configure
 from waiting import eventually
+
+pytestmark = pytest.mark.long
 
 WORKER = "lease-worker@cleanup"
 WORKER_CONFIGURATION = "/etc/leasehold/worker-cleanup.conf"

@@ -1,4 +1,3 @@
-# ctest: LABEL brokers,long TIMEOUT 900 TAKES 90 BUSY
 """A partition whose only replica is down shows in every health check and costs no item an attempt."""
 
 import pytest
@@ -11,6 +10,8 @@ from leasectl import NO, TOPICS, YES, Leasectl
 from stage import Stage
 from waiting import eventually
 from workers import LeaseWorker
+
+pytestmark = pytest.mark.long
 
 
 @pytest.mark.parametrize("topic", ["lease.results", "lease.renewals"])

@@ -1,4 +1,3 @@
-# ctest: LABEL brokers,long TIMEOUT 900 TAKES 60 BUSY
 """A member joins or leaves the group every two seconds, some of them killed, while a load runs.
 
 What would go wrong: partitions change hands faster than they are taken; whoever had them last still has a batch in flight; a member is told to leave
@@ -11,9 +10,13 @@ import random
 import signal
 import time
 
+import pytest
+
 from audit import Books
 from crew import SEED, Crew
 from waiting import eventually
+
+pytestmark = pytest.mark.long
 
 EVERY_S = 2
 MOVES = max(1, round(float(os.environ.get("LEASE_TEST_STORM_SECONDS", "20")) / EVERY_S))

@@ -1,4 +1,3 @@
-# ctest: LABEL brokers TIMEOUT 400 TAKES 30 BUSY
 """A topic that is added later has as many replicas as the first ones, whatever the broker's default is."""
 
 from leasectl import YES, Leasectl, small_topics

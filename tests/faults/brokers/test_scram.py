@@ -1,4 +1,3 @@
-# ctest: LABEL brokers,long TIMEOUT 900 TAKES 40 BUSY
 """SASL/SCRAM by a broker that the oldest client still gets on with: Debian's librdkafka, which newer brokers refuse as if the password were wrong
 (docs/operating/security.md). With a newer librdkafka, integration/test_secured.py logs in at a new one.
 """
@@ -12,6 +11,8 @@ from harness import Kafka, Place, eventually
 from kafka import jars
 from leasectl import small_topics
 from stage import Stage
+
+pytestmark = pytest.mark.long
 
 ACCESS = pathlib.Path(__file__).resolve().parents[2] / "support" / "Access.java"
 PASSWORD = secrets.token_hex(16)

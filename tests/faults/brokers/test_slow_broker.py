@@ -1,4 +1,3 @@
-# ctest: LABEL brokers,long TIMEOUT 900 TAKES 60 BUSY
 """Brokers behind a slow way: one that answers half a second late, each in turn, and then all of them behind a narrow one.
 
 What would go wrong: waiting for one broker holds up what others lead; a poll that comes late loses the group; records that are sent again because
@@ -21,7 +20,7 @@ NARROW = {"rate": 60}                        # KB/s
 LIMIT_S = 120
 TOPIC = "settlement.events"
 
-pytestmark = pytest.mark.skipif(not toxiproxy.can_be_had(), reason=toxiproxy.MISSING)
+pytestmark = [pytest.mark.long, pytest.mark.skipif(not toxiproxy.can_be_had(), reason=toxiproxy.MISSING)]
 
 
 def seconds(act):

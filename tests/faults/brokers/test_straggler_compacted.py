@@ -1,4 +1,3 @@
-# ctest: LABEL brokers,long TIMEOUT 900 TAKES 40 BUSY
 """A paused relay's old record of a lease arrives behind its successor's; lease.state is compacted, and a gate starts from what is left (F31). The
 successor has repaired the topic by then, as it always should have within a minute; or it sleeps, and repairs what compaction has left.
 
@@ -17,6 +16,8 @@ from held_way import HeldWay
 from processes import Child
 from stage import Stage
 from waiting import eventually
+
+pytestmark = pytest.mark.long
 
 LEASE, KEY, LAST_HEADER = "s/1", b"settlement/s/1", b"lease_epoch"
 LIMIT_S = 120

@@ -1,4 +1,3 @@
-# ctest: LABEL brokers,slow TIMEOUT 600 TAKES 80 BUSY
 """Three brokers, three copies of each partition, of which two must have a record: each broker is killed in turn, and leaders move, under load.
 
 What would go wrong: a record that was acknowledged by a leader alone is gone with it; a relay that goes on elsewhere sends twice or leaves out what

@@ -1,4 +1,3 @@
-# ctest: LABEL brokers,long TIMEOUT 900 TAKES 150 BUSY
 """A stale copy becomes the leader because nobody else is left, and what only the dead leader had is gone, although it was acknowledged.
 
 What would go wrong: the stored offset is then about records that are no longer there. Where the log is shorter the broker says so; where it has grown
@@ -14,6 +13,8 @@ from audit import Books
 from events import structured
 from stage import Stage
 from waiting import eventually
+
+pytestmark = pytest.mark.long
 
 TOPIC = "settlement.events"
 BEFORE, GONE = 5, 5                # records that both copies have, and that the leader alone has

@@ -1,4 +1,3 @@
-# ctest: LABEL brokers,long TIMEOUT 2400 TAKES 1100 ALONE
 """Settlements and a cleanup pool lose no lease when any one process dies, with no timeout changed anywhere.
 
 Three brokers, two coordinators, and the C, Python and Java clients. Items begin throughout one renewal period, so
@@ -20,6 +19,8 @@ from place import Place
 from postgres import Postgres
 from system import temporary_folder
 from waiting import eventually
+
+pytestmark = [pytest.mark.long, pytest.mark.alone]
 
 TTL_S = 30
 THREADS = 5

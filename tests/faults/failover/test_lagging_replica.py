@@ -1,4 +1,3 @@
-# ctest: LABEL failover,slow TIMEOUT 300 TAKES 10
 """A script that reads a standby must not pay an old rate and end `unchanged`."""
 
 import shlex

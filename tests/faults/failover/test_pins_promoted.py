@@ -1,4 +1,3 @@
-# ctest: LABEL failover,slow TIMEOUT 300 TAKES 5
 """A failover of an application's PostgreSQL under a pin."""
 
 import contextlib

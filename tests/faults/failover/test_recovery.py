@@ -1,4 +1,3 @@
-# ctest: LABEL failover,slow TIMEOUT 600 TAKES 65
 """After a restore or a failover that lost commits, what was published as ended stays ended, and no generation is used
 twice. The commands are decided again in any order, so a cancel can overtake its request, and a finish is stale."""
 
@@ -145,6 +144,7 @@ def test_ended_work__stays_ended_and_open_work_keeps_its_generation(site, by):
     site.audit()
 
 
+@pytest.mark.default
 def test_enqueued_items__that_ended_stay_ended_and_others_can_be_enqueued_again(site):
     def enqueue():
         site.place.database.query(

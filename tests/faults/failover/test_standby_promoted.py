@@ -1,4 +1,3 @@
-# ctest: LABEL failover TIMEOUT 500 TAKES 30
 """An asynchronous standby that lacks the last grants becomes the primary. They were published: holders work with them. Its sequence
 stands where those fences have yet to be given out, and its identifier is the old one; only its timeline is new.
 
@@ -7,6 +6,8 @@ looks at the topics, and jumps above what they know before anything is granted. 
 else, so the commands whose effects are lost are consumed again, also in partitions where nothing new arrives.
 """
 import collections
+
+import pytest
 
 import rules
 from client import JUMP, jumps, next_fence_is_above, published
@@ -33,6 +34,7 @@ def fail_over(old, new, place, lacking):
     new.promote()
 
 
+@pytest.mark.default
 def test_F1_a_standby_without_the_last_grants_jumps_and_decides_again_what_was_lost(world):
     primary = world.server("primary")
     standby = world.follower("standby", primary)

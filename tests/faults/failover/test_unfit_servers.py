@@ -1,4 +1,3 @@
-# ctest: LABEL failover,slow TIMEOUT 400 TAKES 45
 """Servers on which no promise can be kept are refused at the start: those that may forget a commit, another encoding, another
 version of the schema. The coordinator ends at once with the exit code for configuration, and its log names the reason. A read-only one
 may yet be promoted (a failover): it is waited for, at a start for a bounded time, and then the service manager starts the coordinator again.

@@ -1,4 +1,3 @@
-# ctest: LABEL mutation,long TIMEOUT 7200 TAKES 900 BUSY
 """The Java client's tests without a server notice a changed decision. See tests/README.md.
 
 PIT lists the mutants, and MutantRunner.java tries them.
@@ -12,11 +11,15 @@ from pathlib import Path
 from typing import NamedTuple
 from xml.etree import ElementTree
 
+import pytest
+
 from java_client import JAVA, ROOT, SOURCES
 from kafka import JVM_QUICK, jars
 from own_suites import JAVA_OPTIONS, JAVA_TESTS, java_classpath, java_test_classes
 from processes import run
 from spring_builds import compile_java, join, starter
+
+pytestmark = [pytest.mark.long, pytest.mark.alone, pytest.mark.timeout(7200)]
 
 HERE = Path(__file__).resolve().parent
 # The first makes a comparison or a boolean take its else branch, and the second does that for <, <=, > and >=.

@@ -1,4 +1,3 @@
-# ctest: LABEL mutation,long TIMEOUT 7200 TAKES 2400 BUSY
 """The Python client's tests without a server notice a changed decision or a removed refusal. See tests/README.md."""
 
 import hashlib
@@ -8,10 +7,14 @@ import sys
 from collections import Counter
 from pathlib import Path
 
+import pytest
+
 from cache import cached
 from crew import SEED
 from pages import ROOT
 from processes import run
+
+pytestmark = [pytest.mark.long, pytest.mark.alone, pytest.mark.timeout(7200)]
 
 HERE = Path(__file__).resolve().parent
 REQUIREMENTS = [HERE / "requirements.txt", ROOT / "tests/clients/attempts/requirements.txt"]

@@ -183,7 +183,7 @@ def run_here(tests):
         statuses.append(FAILED if done.returncode else PASSED)
     others = [one for one in tests if one not in python + java + unit]
     for file in dict.fromkeys(one.partition("::")[0] for one in others):
-        pytest = [sys.executable, "-m", "pytest", "-q", "-x", "-p", "no:cacheprovider", "--tb=short", "--only-default"]
+        pytest = [sys.executable, "-m", "pytest", "-q", "-x", "-p", "no:cacheprovider", "--tb=short", "-m", "default"]
         if file.startswith(SQL_TESTS):
             pytest = ["env", f"LEASE_TEST_BIN={ROOT}/build/no-programs", *pytest]
         statuses.append(run_pytest(*pytest, *(one for one in others if one.startswith(f"{file}::"))))

@@ -1,4 +1,3 @@
-# ctest: LABEL dev TIMEOUT 120
 """A patched Java file is compiled alone only if that gives the same program as compiling all files."""
 
 import pytest

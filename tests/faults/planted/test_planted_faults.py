@@ -1,4 +1,3 @@
-# ctest: LABEL docs TIMEOUT 120
 """The planted faults still apply, and each invariant has them. `./dev test planted` shows that they are caught."""
 
 import re
@@ -6,6 +5,8 @@ import re
 import pytest
 
 from planted import ROOT, call, faults
+
+pytestmark = pytest.mark.default
 
 INVARIANTS = re.findall(r"(?m)^\| ([IJTPOS]\d+) \|", (ROOT / "RELIABILITY.md").read_text(encoding="utf-8"))
 CLIENTS, SERVERS = {"python", "java"}, {"postgresql", "mysql"}

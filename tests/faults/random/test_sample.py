@@ -1,4 +1,3 @@
-# ctest: LABEL matrix-sample,slow TIMEOUT 600 TAKES 30 BUSY
 """A cross section of the matrix, chosen by the seed; and that the matrix is no formality: a point that nobody passes fails it, and so does a protection
 that is taken away. The whole matrix is `./dev test matrix`.
 """

@@ -1,4 +1,3 @@
-# ctest: LABEL guard TIMEOUT 240 TAKES 30
 """The basis belongs to the generation: a later attempt learns of every edit since the first."""
 
 import pytest
@@ -40,8 +39,7 @@ def attempt(lane, *resources, **fields):
 
 @pytest.mark.parametrize(
     "resource, ending",
-    [(ONE, ending) for ending in ENDINGS]
-    + [pytest.param(ALL, ending, marks=() if ending == "expiry" else pytest.mark.slow) for ending in ENDINGS],
+    [(ONE, ending) for ending in ENDINGS] + [(ALL, ending) for ending in ENDINGS],
 )
 @pytest.mark.parametrize("change", [None, "row", "grandchild insert"])
 def test_later_attempt__learns_whether_rows_changed(lane, editor, resource, ending, change):

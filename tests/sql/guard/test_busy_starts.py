@@ -1,4 +1,3 @@
-# ctest: LABEL guard,slow TIMEOUT 300 TAKES 10
 """A pin in an application's PostgreSQL is granted although edits overlap, and the editors get no error for it."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL guard TIMEOUT 300 TAKES 15
 """Fenced tables on PostgreSQL, in an application's database and in the coordinator's."""
 
 import io
@@ -31,7 +30,6 @@ WRITES = [
     "INSERT INTO parted VALUES (1, 'new', {})",
     "INSERT INTO parted_sent VALUES (1, 'sent', {})",
 ]
-ANY_LEVEL = [LEVELS[0], *(pytest.param(level, marks=pytest.mark.slow) for level in LEVELS[1:])]
 COUNT = "SELECT (SELECT count(*) FROM payout) + count(*) FROM parted"
 
 
@@ -107,6 +105,7 @@ def write_by_every_route(lane, fence):
     return set(codes)
 
 
+@pytest.mark.default
 @pytest.mark.parametrize("has_rows", [False, True])
 def test_fenced_table__takes_rows_by_any_route_only_while_the_run_is_live(host, has_rows):
     writer, fence = host.connect(), host.start(has_rows)
@@ -118,6 +117,7 @@ def test_fenced_table__takes_rows_by_any_route_only_while_the_run_is_live(host, 
     assert write_by_every_route(writer, fence) == {"LE101"} and writer.value(COUNT) == written
 
 
+@pytest.mark.default
 def test_fenced_table__refuses_after_an_expiry_an_edit_or_a_takeover(host):
     writer, fence = host.connect(), host.start(has_rows=True)
     host.expire(fence)
@@ -143,7 +143,8 @@ def test_updates__pass_unless_they_change_the_fence(host):
         assert cause(writer, f"DELETE FROM {table}") is None
 
 
-@pytest.mark.parametrize("level", ANY_LEVEL)
+@pytest.mark.default
+@pytest.mark.parametrize("level", LEVELS)
 @pytest.mark.parametrize("has_rows", [False, True])
 def test_open_write__keeps_successors_and_edits_out_until_it_ends(host, level, has_rows):
     writer, editor, fence = host.connect(), host.connect(), host.start(has_rows)
@@ -156,7 +157,7 @@ def test_open_write__keeps_successors_and_edits_out_until_it_ends(host, level, h
     assert host.start(has_rows)
 
 
-@pytest.mark.parametrize("level", ANY_LEVEL)
+@pytest.mark.parametrize("level", LEVELS)
 def test_write__is_refused_from_a_snapshot_that_still_shows_the_run(host, level):
     writer, fence = host.connect(), host.start()
     begin(writer, level)
@@ -165,6 +166,7 @@ def test_write__is_refused_from_a_snapshot_that_still_shows_the_run(host, level)
     assert edit(writer, INSERT.format(fence)) == ("LE101" if level == LEVELS[0] else "40001")
 
 
+@pytest.mark.default
 @pytest.mark.parametrize("before", ["SELECT", "SET CONSTRAINTS ALL IMMEDIATE; SET CONSTRAINTS ALL DEFERRED"])
 def test_open_write__does_not_commit_once_the_run_is_stopped(host, before):
     writer, fence = host.connect(), host.start()
@@ -210,7 +212,7 @@ def test_writer__needs_no_privilege_of_leasehold(labelled, connect):
     assert writer.query("SELECT * FROM lease_guard.fenced_tables ORDER BY 1")[1] == ("payout", "fence", False)
 
 
-@pytest.mark.slow
+@pytest.mark.default
 def test_stale_upsert__leaves_its_successors_row(host):
     upsert = "INSERT INTO payout VALUES (1, '{}', {}) ON CONFLICT (n) DO UPDATE SET state = excluded.state"
     host.stop(stale := host.start())

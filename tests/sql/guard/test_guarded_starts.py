@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 240 TAKES 45
 """Runs over rows of guarded tables, through lease.apply: all rows are stamped or none, nobody is waited for, whatever a user's table
 objects to is the answer of that one start, and a finish tells what became of the rows."""
 import time

@@ -1,4 +1,3 @@
-# ctest: LABEL guard,slow TIMEOUT 1200 TAKES 15
 """A running application on Hibernate and pgjdbc, while its table is guarded and an edit is parked."""
 
 import pathlib

@@ -1,4 +1,3 @@
-# ctest: LABEL guard TIMEOUT 240 TAKES 20
 """What a trigger of a guarded table may leave behind in the coordinator's session or transaction, and that nothing of it counts: it would run with the
 coordinator's rights, or hold up everybody. Rows that leave their lease, and leases that are finished late over such rows.
 """

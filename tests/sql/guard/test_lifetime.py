@@ -1,4 +1,3 @@
-# ctest: LABEL guard TIMEOUT 300 TAKES 35
 """A guard over the life of a schema: migrations neither fail because of it nor slip past it."""
 
 import subprocess

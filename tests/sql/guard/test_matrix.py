@@ -1,4 +1,3 @@
-# ctest: LABEL guard TIMEOUT 400 TAKES 30
 """Every way to edit a row × every state of the lease that covers it × every isolation level, with the outcome of each.
 
 A state is made once, on a row of its own, and every edit is rolled back. All edits but the one under session_replication_role are made
@@ -192,6 +191,7 @@ def test_guard__an_edit_under_an_unfinished_lease_is_recorded(stage, path):
             assert old != new or "stamp" in path
 
 
+@pytest.mark.default
 def test_guard__the_refusal_tells_the_person_what_to_do(stage):
     editor, _, lane = stage
     fence, since, until = lane.query("SELECT fence, lease.utc(since), lease.utc(lease_until) FROM lease.lease WHERE lease = 'run 2'")[0]

@@ -1,4 +1,3 @@
-# ctest: LABEL guard TIMEOUT 300 TAKES 25
 """The standalone guard in an application's database, loaded by a login without any special privilege."""
 
 import json
@@ -11,6 +10,8 @@ import pytest
 from contracts import code_of, edit
 from label import EDITS, LEVELS, begin
 from standalone_pins import GUARD, TYPE, Pin, fixture_application, fixture_editor, fixture_lane, fixture_open_session  # noqa: F401
+
+pytestmark = pytest.mark.default
 
 
 def test_pin__edit_and_pin_exclude_each_other_at_every_level(lane, editor):

@@ -1,4 +1,3 @@
-# ctest: LABEL guard,slow TIMEOUT 600 TAKES 30
 """PostgreSQL's planner and MySQL's follow the same links for the same arguments."""
 
 import pytest

@@ -1,4 +1,3 @@
-# ctest: LABEL guard,slow TIMEOUT 600 TAKES 60
 """Eight sessions edit at random while runs start, renew, lapse and finish at random over the same 1,000 contracts.
 
 history.py then judges what was seen from outside: no guarded change inside any live lease, no refusal outside of one, and every

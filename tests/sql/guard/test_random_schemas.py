@@ -1,4 +1,3 @@
-# ctest: LABEL guard TIMEOUT 900 TAKES 10
 """Random schemas, links, migrations and edits, on a guarded schema and on an unguarded copy.
 
 With no live run, a statement has the same outcome in both. Where the check of a run's queries is clean, their results

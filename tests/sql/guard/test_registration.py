@@ -1,4 +1,3 @@
-# ctest: LABEL guard,slow TIMEOUT 240
 """Registering a table and taking the guard away again: what can be guarded, what cannot and why, and that nothing is left behind."""
 import collections
 import re

@@ -1,4 +1,3 @@
-# ctest: LABEL guard TIMEOUT 300 TAKES 40
 """Edits of related rows against starts, in both orders and at every isolation level: exactly one may succeed."""
 
 import pytest

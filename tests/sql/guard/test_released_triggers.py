@@ -1,4 +1,3 @@
-# ctest: LABEL guard,compat,slow TIMEOUT 900 TAKES 20
 """The triggers of 0.5.0, which check each row, beside today's. LEASE_TEST_SEED repeats a run."""
 
 import collections
@@ -57,6 +56,7 @@ def released_guard():
     return release.build(release.V0_5_0) / "sql/guard.sql"
 
 
+@pytest.mark.default
 def test_triggers__have_the_latest_releases_text_unless_the_version_is_higher(guarded, build):
     old, new = (guarded(pathlib.Path(tree, "sql/guard.sql")) for tree in (release.build(release.LATEST), build))
     texts = "SELECT lease.text_of_trigger(m) FROM lease.guard_member m ORDER BY m.no"

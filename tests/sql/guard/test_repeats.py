@@ -1,4 +1,3 @@
-# ctest: LABEL guard TIMEOUT 300 TAKES 9
 """Adding a guard again, as an upgrade does, changes nothing. It is refused if the guard lacks what it asks for."""
 
 import re

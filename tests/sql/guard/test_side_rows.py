@@ -1,4 +1,3 @@
-# ctest: LABEL guard,slow TIMEOUT 300 TAKES 15
 """Adding, converting, damaging and removing a guard with side rows, and what it reports as unprotected."""
 
 import subprocess

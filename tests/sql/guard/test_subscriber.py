@@ -1,4 +1,3 @@
-# ctest: LABEL guard,slow TIMEOUT 300 TAKES 8
 """Logical replication from a guarded database into a copy of its schema."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL guard TIMEOUT 240
 """lease_guard.verify in the coordinator's database: results do not commit over rows that changed."""
 
 import psycopg2
@@ -23,6 +22,7 @@ def verify(lane, grant):
     return None
 
 
+@pytest.mark.default
 @pytest.mark.parametrize("resource", [ONE, ALL])
 def test_verify__keeps_the_rows_past_the_expiry_until_the_results_commit(database, connect, lane, editor, resource):
     grant, other = run_over(lane, "r", resource), connect(database)
@@ -36,6 +36,7 @@ def test_verify__keeps_the_rows_past_the_expiry_until_the_results_commit(databas
     assert run_over(lane, "r", ONE) and verify(editor, grant) == "lost"
 
 
+@pytest.mark.default
 def test_verify__refuses_after_a_rewrite_or_an_end_that_the_snapshot_hides(database, lane, editor):
     grant = run_over(lane, "r", ONE)
     database.query("ALTER TABLE share_ratio ALTER pct TYPE int USING pct + 1")
@@ -48,7 +49,6 @@ def test_verify__refuses_after_a_rewrite_or_an_end_that_the_snapshot_hides(datab
     assert verify(editor, grant) == "40001" and verify(editor, grant) in ("ended", "lost")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "joining",
     [
@@ -67,7 +67,6 @@ def test_table__that_joins_the_guard_during_a_run_makes_it_changed(database, lan
     assert verify(editor, run_over(lane, "s", ONE)) is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "migration",
     [

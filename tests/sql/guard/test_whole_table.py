@@ -1,4 +1,3 @@
-# ctest: LABEL guard TIMEOUT 240 TAKES 15
 """A whole table as one resource, against edits, runs over its rows and the wait queue."""
 
 import pytest

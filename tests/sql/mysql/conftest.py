@@ -1,4 +1,4 @@
-"""The tests of this folder run on MariaDB, and through CMakeLists.txt on MySQL."""
+"""The tests of this folder run on MariaDB, or on the MySQL that LEASE_TEST_MYSQL names."""
 
 import contextlib
 

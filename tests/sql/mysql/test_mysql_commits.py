@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb,slow TIMEOUT 900 TAKES 40
 """A commit's check of a pin: its cost is constant, and it finds each change that fires no trigger."""
 
 import pymysql

@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb TIMEOUT 600 TAKES 20
 """Several databases on one MySQL server: twins, copies, and a guard that spans two."""
 
 import contextlib
@@ -144,7 +143,6 @@ def test_shared_table__serves_each_databases_guard(shop, twin):
     assert shop.sql("SHOW TRIGGERS") == []
 
 
-@pytest.mark.slow
 def test_separate_coordinators__may_use_the_same_fences_and_run_names(shop, twin):
     twin.guard()
     for one in (shop, twin):

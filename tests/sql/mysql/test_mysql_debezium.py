@@ -1,4 +1,3 @@
-# ctest: LABEL mysql,slow TIMEOUT 900 TAKES 60
 """Debezium 3.1 stops at any DDL in the binary log that it cannot parse. Maven fetches its parser once."""
 
 import pathlib

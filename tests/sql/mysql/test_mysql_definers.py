@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb,slow TIMEOUT 600 TAKES 20
 """The account that the guard runs as: when it is gone, has only a role, or is replaced."""
 
 import pymysql

@@ -1,4 +1,3 @@
-# ctest: LABEL sql,mariadb,slow TIMEOUT 120 TAKES 5
 """example.sql is a trigger that leasectl writes. LEASE_TEST_WRITE=1 writes it anew."""
 
 import hashlib

@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb TIMEOUT 600 TAKES 20
 """Fenced tables on MySQL and MariaDB."""
 
 import pymysql
@@ -52,6 +51,7 @@ def revoke(shop, pin):
     return shop.pins("CALL lease_guard.revoke_pin(%s)", pin.run)[0][0]
 
 
+@pytest.mark.default
 @pytest.mark.parametrize("has_rows", [False, True])
 def test_fenced_table__takes_rows_by_any_route_only_while_the_pin_is_intact(shop, has_rows):
     pin = shop.pin().take([1]) if has_rows else empty_pin(shop)
@@ -66,6 +66,7 @@ def test_fenced_table__takes_rows_by_any_route_only_while_the_pin_is_intact(shop
     assert {cause(shop.sql, write, pin.fence) for write in WRITES} == {"revoked"} and shop.sql(COUNT) == written
 
 
+@pytest.mark.default
 def test_fenced_table__names_each_cause(shop):
     pin, unsealed = shop.pin().take([1], ttl_ms=0), shop.pin()
     shop.sql("SET timestamp = UNIX_TIMESTAMP() - 3000, time_zone = '+09:00'")
@@ -90,7 +91,7 @@ def test_updates__pass_unless_they_change_the_fence(shop):
     assert cause(shop.sql, "DELETE FROM paid") is None
 
 
-@pytest.mark.slow
+@pytest.mark.default
 def test_stale_upsert__leaves_its_successors_row(shop):
     upsert = "INSERT INTO paid VALUES (1, '{}', {}) ON DUPLICATE KEY UPDATE state = VALUES(state)"
     pin = empty_pin(shop)
@@ -100,7 +101,6 @@ def test_stale_upsert__leaves_its_successors_row(shop):
     assert shop.sql("SELECT state, fence FROM paid") == [("right", successor.fence)]
 
 
-@pytest.mark.slow
 def test_fence__that_a_later_trigger_sets_is_checked(shop):
     pin = empty_pin(shop)
     shop.sql(f"CREATE TRIGGER stamp BEFORE INSERT ON paid FOR EACH ROW SET NEW.fence = {pin.fence}")
@@ -108,7 +108,6 @@ def test_fence__that_a_later_trigger_sets_is_checked(shop):
     assert revoke(shop, pin) == "revoked" and cause(shop.sql, INSERT, "NULL") == "revoked"
 
 
-@pytest.mark.slow
 def test_select_limit__refuses_no_valid_row(shop):
     writer, pin = shop.session(), empty_pin(shop)
     writer("SET sql_select_limit = 0")
@@ -116,6 +115,7 @@ def test_select_limit__refuses_no_valid_row(shop):
     assert revoke(shop, pin) == "revoked" and cause(writer, INSERT, pin.fence) == "revoked"
 
 
+@pytest.mark.default_for("REPEATABLE READ")
 @pytest.mark.parametrize("level", LEVELS)
 def test_write_and_stop__exclude_each_other_in_both_orders(shop, level):
     writer, editor, pin = shop.session(), shop.session(), shop.pin().take([1], ttl_ms=0)
@@ -214,7 +214,6 @@ def test_commands__list_check_repair_and_remove(shop):
     assert shop.findings() == []
 
 
-@pytest.mark.slow
 def test_replica__gets_the_rows_and_refuses_the_pin_once_promoted(build):
     options = ["--log-bin=log", "--binlog-format=MIXED"]
     with (

@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb TIMEOUT 120
 """The MySQL gate, loaded on its own with the command-line client."""
 
 import concurrent.futures
@@ -11,6 +10,8 @@ import pytest
 
 from mysql_guard import load
 from waiting import eventually
+
+pytestmark = pytest.mark.default
 
 GATE = pathlib.Path(__file__).parents[3] / "sql/mysql/gate.sql"
 WAITING = "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'INSERT INTO resource%'"

@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb TIMEOUT 300 TAKES 6
 """One gate for the databases of a server, which may have separate coordinators."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb,slow TIMEOUT 600 TAKES 20
 """Installing the MySQL guard: printed scripts, privileges, dumps, versions, busy tables and connections."""
 
 import contextlib

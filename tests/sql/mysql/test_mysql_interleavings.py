@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb,slow TIMEOUT 600 TAKES 30
 """An edit against a pin, in both orders, at each isolation level and with snapshots of each age.
 
 If the edit is first, the pin must be busy until it ends. If the pin is first, the edit must be rejected even from a

@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb,slow TIMEOUT 900 TAKES 25
 """Flyway and Liquibase load the script of `guard add --print-sql` as it is. Maven fetches them once."""
 
 import pathlib

@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb,slow TIMEOUT 600 TAKES 20
 """--query on MySQL: what it finds in statements, views and functions. tests/sql/guard/test_plans.py has the links."""
 
 import pytest

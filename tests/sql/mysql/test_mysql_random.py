@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb,slow TIMEOUT 900 TAKES 30
 """Random edits of random schemas, in a database with a pin, a guarded one without, and one without a guard.
 
 The guard changes no statement's effect unless it refuses it, it admits no change, and it refuses only an edit of a row

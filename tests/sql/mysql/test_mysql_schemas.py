@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb TIMEOUT 180
 """`leasectl guard` on MySQL schemas: keys, links, refusals, and migrations over a guarded table."""
 
 import pytest

@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb,slow TIMEOUT 900 TAKES 60
 """Pins across a crash and a failover of the application's database, in clusters, and over a million rows."""
 
 import uuid

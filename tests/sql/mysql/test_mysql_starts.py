@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb,slow TIMEOUT 900 TAKES 30
 """A pin waits only for the transactions that were open when it began, and keeps its rows until its close has ended."""
 
 from concurrent.futures import ThreadPoolExecutor

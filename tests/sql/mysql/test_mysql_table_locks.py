@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb,slow TIMEOUT 600 TAKES 20
 """LOCK TABLES also locks what a table's triggers use. That must not reach another database, or end a run."""
 
 import contextlib

@@ -1,15 +1,15 @@
-"""A coordinator for each file or group, and an application on each server that Leasehold has not touched."""
+"""A coordinator for each file or worker, and an application on each server that Leasehold has not touched."""
 
 import pytest
 
 from adopters import application_on
-from audited import audited_place, file_or_group
+from audited import audited_place, file_or_worker
 from outboxes import SERVERS
 
 
-@pytest.fixture(scope=file_or_group)
-def place(request, postgres, kafka, build):
-    with audited_place(request, postgres, kafka, build, "apply") as place:
+@pytest.fixture(scope=file_or_worker)
+def place(request, kafka, build):
+    with audited_place(request, kafka, build, "apply") as place:
         yield place
 
 

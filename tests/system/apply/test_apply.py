@@ -1,4 +1,3 @@
-# ctest: LABEL kafka,sanitize TIMEOUT 900 TAKES 90
 """leasectl apply brings an application to its set-up file, and never takes anything away."""
 
 import concurrent.futures
@@ -22,6 +21,7 @@ def guarded(place, shop):
     return {row["table"].split(".")[-1] for row in rows if row["protected"]}
 
 
+@pytest.mark.default_for("postgresql", "mariadb")
 def test_first_run__needs_at_most_one_script_and_the_second_changes_nothing(place, shop):
     assert set(other_than_in_place(shop.apply(place, "--plan").check(YES)).values()) == {"missing"}
     shop.apply(place, "--check").check(NO)
@@ -81,6 +81,7 @@ def test_misspelled_login__is_not_created(place, shop):
     assert "no login app_typo" in shop.apply(place, by=shop.admin).check(DATA).err
 
 
+@pytest.mark.default_for("postgresql")
 def test_operators_decisions__stay_and_nothing_is_narrowed(place, shop):
     shop.edit("[files", "[fenced statement]\n[files")
     shop.apply(place, by=shop.admin).check(YES)
@@ -175,7 +176,7 @@ def test_single_commands__give_a_file_that_changes_no_guard(place, shop):
     assert ctl("apply", "--print-file").out == text
 
 
-@pytest.mark.parametrize("server", ["mariadb", pytest.param("mysql", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("server", ["mariadb", "mysql"])
 @pytest.mark.parametrize("pattern", ["app%", "{}"])
 def test_mysql_grant_on_a_pattern__is_not_shadowed(place, request, folder, server, pattern):
     with application_on(server, request, folder) as shop:

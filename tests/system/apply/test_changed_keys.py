@@ -1,4 +1,3 @@
-# ctest: LABEL kafka TIMEOUT 3000 TAKES 500
 """Each key of the set-up file is added, changed and removed. The system must then be as after a first apply of the
 same file, or else the deployment fails and says what differs."""
 
@@ -182,6 +181,7 @@ def try_key(key, files, new_deployment):
             assert before == NO or first[old] == first[new], "the check finds the change"
 
 
+@pytest.mark.default_for("postgresql-directly-guard-columns")
 @pytest.mark.parametrize(("section", "key"), cases_of(DATABASES))
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("server", SERVERS)
@@ -194,6 +194,7 @@ def test_key_of_the_database(request, place, folder, server, way, section, key):
     try_key(key, files_of(DATABASES, section, key), new_deployment)
 
 
+@pytest.mark.default_for("postgresql-directly-transfers-rate")
 @pytest.mark.parametrize(("section", "key"), cases_of(KINDS))
 @pytest.mark.parametrize(
     ("shop", "way"),
@@ -206,6 +207,7 @@ def test_key_of_a_kind(request, place, shop, way, section, key):
     try_key(key, files_of(KINDS, section, key), lambda: contextlib.nullcontext(deployment))
 
 
+@pytest.mark.default
 def test_every_key__is_tried(place, folder):
     """The keys of [kafka] and [silenced] install nothing."""
     known = set()

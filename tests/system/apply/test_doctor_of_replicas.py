@@ -1,4 +1,3 @@
-# ctest: LABEL mysql,slow TIMEOUT 600 TAKES 40
 """The check async_replica, with real replicas of MySQL and MariaDB.
 
 faults/failover/test_lagging_replica.py has PostgreSQL.

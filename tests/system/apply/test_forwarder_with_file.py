@@ -1,4 +1,3 @@
-# ctest: LABEL kafka,sanitize,slow TIMEOUT 900 TAKES 120
 """A forwarder that has the set-up file: it purges the gate, and tells the coordinator how its outbox stands."""
 
 import uuid

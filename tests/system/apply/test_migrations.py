@@ -1,4 +1,3 @@
-# ctest: LABEL kafka,slow TIMEOUT 1200 TAKES 60
 """The printed migration, in a test database whose login is an ordinary one, and where production's login is unknown."""
 
 import psycopg2.extensions

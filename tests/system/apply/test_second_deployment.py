@@ -1,4 +1,3 @@
-# ctest: LABEL kafka,sanitize TIMEOUT 900 TAKES 120
 """leasectl apply meets an operator's values, another database's kinds, and logins that may not do everything."""
 
 import shlex
@@ -52,6 +51,7 @@ def test_operators_value__is_named_if_overwritten_and_stays_if_the_key_is_remove
     assert setting(place, shop.transfers, "rate") == 2
 
 
+@pytest.mark.default_for("postgresql-apply")
 @pytest.mark.parametrize("known_by", ["apply", "forwarder"])
 def test_staging__does_not_change_productions_kind(place, shop, other, known_by):
     shop.set_up(place)
@@ -143,6 +143,7 @@ def test_table_that_was_guarded_by_hand__stays_and_the_advice_removes_one_of_the
     assert listed(place, shop) == []
 
 
+@pytest.mark.default_for("postgresql")
 def test_former_login__keeps_its_privileges_only_while_it_is_connected(place, shop):
     shop.set_up(place)
     new = shop.add_login(f"new_{shop.tag}")

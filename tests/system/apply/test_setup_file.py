@@ -1,4 +1,3 @@
-# ctest: LABEL cli,sanitize TIMEOUT 120 TAKES 2
 """The set-up file as people save it, and its mistakes. No server is needed."""
 
 import subprocess
@@ -7,6 +6,8 @@ import pytest
 
 from leasectl import DATA, YES, Leasectl
 from pages import snippet
+
+pytestmark = pytest.mark.default
 
 FILE = snippet("setup-file.md", "file")
 

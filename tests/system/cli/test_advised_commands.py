@@ -1,4 +1,3 @@
-# ctest: LABEL cli TIMEOUT 120
 """Every command in the catalogue of findings and in the alerts' runbooks is one that leasectl accepts."""
 
 import functools
@@ -11,6 +10,8 @@ import pytest
 from leasectl import USAGE, YES, Leasectl
 from pages import ROOT
 from processes import free_port
+
+pytestmark = pytest.mark.default
 
 HOLES = {
     "run": "settlement/pay/2026-06",

@@ -1,4 +1,3 @@
-# ctest: LABEL cli TIMEOUT 600 TAKES 20
 """Every command that stuck calls safe, or that an error suggests, is pasted into a shell or a session."""
 
 import contextlib

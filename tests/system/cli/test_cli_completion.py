@@ -1,4 +1,3 @@
-# ctest: LABEL cli,slow TIMEOUT 240
 """Completion in real shells: each loads the script that leasectl prints, and gets what may stand next from the tables that parse the line."""
 import os
 import subprocess

@@ -1,4 +1,3 @@
-# ctest: LABEL cli,slow TIMEOUT 900 TAKES 60
 """leasectl doctor: a healthy system is all ok, and each thing that is broken is named in a line of its own, with what to do about it."""
 import contextlib
 import os

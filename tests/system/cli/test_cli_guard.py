@@ -1,4 +1,3 @@
-# ctest: LABEL cli TIMEOUT 240
 """leasectl guard, from the dry run to the removal."""
 
 import json

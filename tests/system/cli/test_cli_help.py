@@ -1,4 +1,3 @@
-# ctest: LABEL cli TIMEOUT 240 TAKES 10
 """leasectl's command line: help teaches every command, mistakes are named, exit codes mean what parts of a script need."""
 import os
 import re

@@ -1,4 +1,3 @@
-# ctest: LABEL cli,slow TIMEOUT 900 TAKES 40
 """leasectl who, can-edit, stuck, lag, stats, top: from a question to its answer; and what every listing prints in each format, as schemas/reports.json has it."""
 import csv
 import fcntl

@@ -1,4 +1,3 @@
-# ctest: LABEL cli,slow TIMEOUT 240
 """The manual that the build writes: a page for each program and each command, which man takes without a warning; and `config show`, which reads
 the same tables."""
 import os

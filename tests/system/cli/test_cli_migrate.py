@@ -1,4 +1,3 @@
-# ctest: LABEL cli,slow TIMEOUT 600 TAKES 100
 """leasectl migrate: Flyway's rules, one transaction a file, and refusals before anything is touched."""
 import os
 import pathlib

@@ -1,4 +1,3 @@
-# ctest: LABEL cli TIMEOUT 600 TAKES 30
 """What operators do, on the whole system: a lease is taken away, or kept for longer; resources are held for maintenance; dead letters are shown, sent again and
 dropped. Each act goes the coordinator's way, is refused when somebody was faster, and leaves books that balance."""
 import json

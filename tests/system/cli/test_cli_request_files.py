@@ -1,4 +1,3 @@
-# ctest: LABEL cli,sanitize TIMEOUT 120 TAKES 3
 """What leasectl request makes of files as spreadsheets, inventories and other programs write them."""
 
 import gzip
@@ -92,8 +91,8 @@ def test_an_s3_inventory(read):
         ("key,n\na,1\ncafé,1\n".encode("latin-1"), (), "line 3: not UTF-8"),
         (TABLE.encode("cp949") + b"\xff\xff,1,x\n", (), "not CP949"),
         (TABLE.encode("utf-16-le"), (), "--encoding UTF-16LE"),
-        (gzip.compress(TABLE.encode())[:-9], (), "truncated"),
-        (gzip.compress(TABLE.encode())[:-8] + bytes(8), (), "damaged"),
+        (gzip.compress(TABLE.encode(), mtime=0)[:-9], (), "truncated"),
+        (gzip.compress(TABLE.encode(), mtime=0)[:-8] + bytes(8), (), "damaged"),
         (b"PK\3\4\x14\0", (), "save it as CSV"),
         ("a\0b\0", (), "--null"),
     ],

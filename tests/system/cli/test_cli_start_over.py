@@ -1,4 +1,3 @@
-# ctest: LABEL cli,sanitize TIMEOUT 600 TAKES 50
 """leasectl start-over, and what show, who and stuck say about unfinished work, in each kind of database."""
 
 import json
@@ -398,7 +397,6 @@ def test_metrics__name_the_period_and_its_progress(period, stage):
     eventually(lambda: set(series) <= set(stage.coordinator.get("/metrics")[1].splitlines()))
 
 
-@pytest.mark.slow
 def test_audit__accepts_a_run_that_was_started_over(small_place):
     Stage(small_place, lanes=1)
     ctl = Leasectl.of(small_place)

@@ -1,4 +1,3 @@
-# ctest: LABEL cli,slow TIMEOUT 600 TAKES 30
 """leasectl against the whole system: the story of a settlement, told with its commands alone."""
 import json
 

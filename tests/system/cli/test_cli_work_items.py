@@ -1,4 +1,3 @@
-# ctest: LABEL cli TIMEOUT 400 TAKES 25
 """leasectl request, retry, cancel, pause and show against a coordinator. The kind `delivery` has bundles."""
 
 import json

@@ -1,4 +1,3 @@
-# ctest: LABEL cli TIMEOUT 400 TAKES 90
 """`topics apply` waits for a broker that hears of a new topic late, for as long as --wait says."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL cli TIMEOUT 300 TAKES 10
 """The JSON of `leasectl stuck` and of its route, as release 0.5.0 gave it. A later release may only add to it."""
 
 import contextlib
@@ -14,6 +13,8 @@ from console import Console
 from leasectl import USAGE, YES, Leasectl
 from pages import ROOT
 from processes import free_port
+
+pytestmark = pytest.mark.default
 
 WHO = " --actor NAME --reason TEXT"
 RELEASED = [

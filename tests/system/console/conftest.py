@@ -3,14 +3,12 @@
 import pytest
 
 import harness
-from console import TOKEN, Console
+from console import HOSTILE, NAMES, TOKEN, Console
 from fixtures import folder_of
 from leasectl import small_topics
 from stage import Stage
 
 CASES = 16
-NAMES = ("leases.example.org", "lease-proxy")
-HOSTILE = "</td><script>alert(1)</script>\u202e\x1b[31m'\"&"
 OLD = """
 CREATE TABLE public.old_cleanup (id text PRIMARY KEY, status text NOT NULL, path text, updated_at timestamptz, claim_owner text,
                                  claim_token text, lease_until timestamptz, claim_fence bigint NOT NULL DEFAULT 0);

@@ -1,4 +1,3 @@
-# ctest: LABEL console,long TIMEOUT 600 TAKES 60 BUSY
 """The console as people see it, in a real Chromium: each page, wide and narrow, light and dark; a case that is resolved, one where somebody was
 faster, and one without the right token. The pictures are in build/test-files/."""
 import pytest
@@ -7,6 +6,8 @@ from selenium.webdriver.common.keys import Keys
 from browser import NARROW, WIDE, Browser
 from console import TOKEN, Listener
 from waiting import eventually, pause
+
+pytestmark = pytest.mark.long
 
 PAGES = {"now": "/", "leases": "/leases?kind=settlement", "lease": "/lease?kind=settlement&lease=2026-06", "stuck": "/stuck", "waiting": "/waiting",
          "jobs": "/jobs", "workers": "/workers", "dead": "/leases?state=dead", "dead-letters": "/dead-letters", "live": "/live"}

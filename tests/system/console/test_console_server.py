@@ -1,4 +1,3 @@
-# ctest: LABEL console TIMEOUT 400 TAKES 20
 """The console's server: the same rows as leasectl, escaped, bounded, read-only without a token; acts that are answered; decisions as they come."""
 import json
 import os
@@ -9,8 +8,7 @@ import threading
 
 import pytest
 
-from conftest import HOSTILE, NAMES
-from console import TOKEN, Listener
+from console import HOSTILE, NAMES, TOKEN, Listener
 from leasectl import Leasectl
 from waiting import eventually
 

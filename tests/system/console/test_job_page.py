@@ -1,4 +1,3 @@
-# ctest: LABEL console,long TIMEOUT 900 TAKES 60
 """A daily job of three years, in the console, the API and leasectl. LEASE_TEST_WRITE=1 renews the README's picture."""
 
 import contextlib
@@ -22,6 +21,8 @@ from leasectl import small_topics
 from stage import Stage
 from test_console_browser import CONTRAST, LOOKS
 from waiting import eventually
+
+pytestmark = pytest.mark.long
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 JOB = "/job?kind=settlement&job=royalties"

@@ -1,4 +1,3 @@
-# ctest: LABEL console,long TIMEOUT 600 TAKES 40
 """The overview and the problems, with 200 failing jobs. LEASE_TEST_WRITE=1 renews the manual's picture."""
 
 import contextlib
@@ -19,6 +18,8 @@ from pages import ROOT
 from stage import Stage
 from test_console_browser import CONTRAST, LOOKS
 from waiting import eventually
+
+pytestmark = pytest.mark.long
 
 FAILING = 200
 HOSTILE = "<img src=x>&\"정산 '$(id)"

@@ -1,4 +1,3 @@
-# ctest: LABEL effects TIMEOUT 240 TAKES 10
 """The file server's tables by themselves: writers and cleanups behind the gate, quota to the byte, names that are never reused."""
 import contextlib
 from concurrent.futures import ThreadPoolExecutor
@@ -23,6 +22,7 @@ def test_fileserver__a_writer_moves_quota_and_name(files):
     assert files.lifecycle("f1") == [("stored", None, 1000, False), ("written", 3, -600, False)]
 
 
+@pytest.mark.default
 def test_fileserver__a_stale_writer_is_refused(files):
     files.begin("f1", 5)
     before = files.everything()
@@ -46,6 +46,7 @@ def test_fileserver__a_writer_that_was_replaced_by_a_writer_is_refused(files):
     assert files.used("a1") == 60
 
 
+@pytest.mark.default
 def test_fileserver__settles_once(files):
     files.begin("f1", 5)
     assert files.settle("f1", 5) == ("settled", 1000, 5, False)

@@ -1,4 +1,3 @@
-# ctest: LABEL worker,slow TIMEOUT 600 TAKES 70
 """The reference worker in a real system: many cleanups by workers that are killed and that sleep through their leases, a kill at each
 named point, deliveries to a receiver behind a gate, and a stop in order. The books are checked on topics, tables and disk."""
 import errno

@@ -1,4 +1,3 @@
-# ctest: LABEL lifecycle,sanitize,slow TIMEOUT 1800 TAKES 30
 """Bundled items under kills, pauses and restarts, with 1 % failing. LEASE_TEST_ITEMS=1000000 runs the full size."""
 
 import collections

@@ -1,4 +1,3 @@
-# ctest: LABEL lifecycle,slow TIMEOUT 300 TAKES 15
 """lease.enqueue requests an item exactly once, across kills of the coordinator and the database."""
 
 from place import Place

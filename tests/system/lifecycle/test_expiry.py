@@ -1,4 +1,3 @@
-# ctest: LABEL lifecycle,sanitize,slow TIMEOUT 300 TAKES 40
 """Records of purged leases leave lease.state, and gates that start afterwards still judge correctly."""
 
 import json

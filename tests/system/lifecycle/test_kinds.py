@@ -1,4 +1,3 @@
-# ctest: LABEL lifecycle,sanitize TIMEOUT 400 TAKES 20
 """Kinds that are added and changed while coordinators run."""
 
 from leasectl import DATA, PERMISSION, USAGE, YES, Leasectl

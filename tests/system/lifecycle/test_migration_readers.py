@@ -1,4 +1,3 @@
-# ctest: LABEL lifecycle,slow TIMEOUT 300 TAKES 10
 """Those who read the views do not keep a rolling migration from its end."""
 
 import shutil

@@ -1,4 +1,3 @@
-# ctest: LABEL lifecycle,slow TIMEOUT 300 TAKES 25
 """Two coordinators are upgraded in turn, across a schema change, while leases are renewed and items requested."""
 
 import concurrent.futures

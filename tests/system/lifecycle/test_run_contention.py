@@ -1,4 +1,3 @@
-# ctest: LABEL lifecycle,slow TIMEOUT 600 TAKES 40
 """Ten leasectl run processes contend for one name under kills and pauses. No stale write passes the gate."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL lifecycle,sanitize,thread TIMEOUT 600 TAKES 45
 """leasectl run over the application's own database: watched queries and pins, with psql and mariadb as scripts."""
 
 import contextlib
@@ -93,7 +92,7 @@ class Application:
         return True
 
 
-@pytest.fixture(params=[pytest.param("postgresql", marks=pytest.mark.slow), "mysql"])
+@pytest.fixture(params=["postgresql", "mysql"])
 def app(request, stage, postgres, tmp_path):
     if request.param == "mysql":
         database = request.getfixturevalue("mysql_database")
@@ -154,7 +153,6 @@ def test_watch__a_query_that_fails_is_never_unchanged(app):
     assert app.basis() == ["unknown"]
 
 
-@pytest.mark.slow
 def test_watch__that_is_slow_reports_progress(app):
     sleep = "sleep(3.5)" if "psql" not in app.client else "pg_sleep(3.5)::text"
     said = app.run("true", *app.watch(f"SELECT {sleep}")).check(YES).err

@@ -1,4 +1,3 @@
-# ctest: LABEL lifecycle,sanitize,thread,slow TIMEOUT 600 TAKES 35
 """leasectl run and leasectl work, with real shell commands."""
 
 import os

@@ -1,18 +1,18 @@
-"""A coordinator for each file or group, and an application with an outbox on each server."""
+"""A coordinator for each file or worker, and an application with an outbox on each server."""
 
 import secrets
 
 import pytest
 
-from audited import audited_place, file_or_group
+from audited import audited_place, file_or_worker
 from forwarding import leasehold
 from leasectl import Leasectl
 from outboxes import SERVERS, app_on
 
 
-@pytest.fixture(scope=file_or_group)
-def place(request, postgres, kafka, build):
-    with audited_place(request, postgres, kafka, build, "outbox") as place:
+@pytest.fixture(scope=file_or_worker)
+def place(request, kafka, build):
+    with audited_place(request, kafka, build, "outbox") as place:
         yield place
 
 

@@ -1,4 +1,3 @@
-# ctest: LABEL lifecycle,slow TIMEOUT 900 TAKES 150
 """A mistaken deletion of more rows than a forwarder sends ahead. It takes 20,000 cancels, so no sanitizer runs it."""
 
 from withdrawals import check_withdrawal

@@ -1,4 +1,3 @@
-# ctest: LABEL kafka,slow TIMEOUT 1800 TAKES 200
 """Copies, restores and mistaken deletions, with a worker that checks nothing."""
 
 import contextlib
@@ -87,6 +86,7 @@ def test_another_outbox__is_held_until_it_is_allowed(place, app, other, kind, cl
     assert held(place, kind) == []
 
 
+@pytest.mark.default_for("postgresql")
 def test_a_copy__is_held_even_if_it_comes_first(place, app, other, kind):
     other.load(app.dump())
     enqueue(other, kind, ["live"])

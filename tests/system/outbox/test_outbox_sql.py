@@ -1,4 +1,3 @@
-# ctest: LABEL sql,mariadb TIMEOUT 600 TAKES 8
 """The outbox's routines on each server, without a forwarder."""
 
 import contextlib
@@ -22,6 +21,7 @@ from waiting import eventually
 ERRORS = (psycopg2.Error, pymysql.Error)
 COMPOSED = "계약서.pdf"
 DECOMPOSED = unicodedata.normalize("NFD", COMPOSED)
+DEFAULT_SERVERS = [pytest.param(server, marks=pytest.mark.default) for server in ("postgresql", "mariadb")]
 
 
 @pytest.fixture(scope="module")
@@ -29,7 +29,7 @@ def leasectl(build):
     return Leasectl(f"{build}/coordinator/cli/leasectl")
 
 
-@pytest.fixture(scope="module", params=SERVERS)
+@pytest.fixture(scope="module", params=[*DEFAULT_SERVERS, "mysql"])
 def installed(request, leasectl):
     with app_on(request.param, request, leasectl) as app:
         yield app
@@ -387,6 +387,7 @@ def test_install__again_keeps_the_rows_and_waits_for_no_transaction(app, leasect
     assert app.keys() == ["a"]
 
 
+@pytest.mark.default_for("postgresql", "mariadb")
 @pytest.mark.parametrize("server", SERVERS)
 def test_printed_sql__installs_outbox_and_gate_in_one_database(request, leasectl, server):
     dialect = "postgresql" if server == "postgresql" else "mysql"
@@ -409,7 +410,6 @@ def test_printed_sql__installs_outbox_and_gate_in_one_database(request, leasectl
             neighbor.session().enqueue("files", "a")
 
 
-@pytest.mark.slow
 def test_install__does_not_stop_a_subscriber_of_all_tables(leasectl):
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(temporary_folder(in_memory=True))
@@ -430,10 +430,12 @@ def test_install__does_not_stop_a_subscriber_of_all_tables(leasectl):
         eventually(lambda: copy.query("SELECT id FROM file"), 60, "the writes arrive")
 
 
+@pytest.mark.default
 def test_install__needs_a_database(leasectl):
     assert "--app-database" in leasectl("outbox", "install").check(CONFIGURATION).err
 
 
+@pytest.mark.default
 def test_roles__the_application_enqueues_and_the_keeper_forwards(request, leasectl):
     with app_on("postgresql", request, leasectl) as app:
         user, keeper = (app.database.connect(app.database.login(f"lease_gate_{role}")) for role in ("user", "keeper"))

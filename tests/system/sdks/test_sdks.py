@@ -1,4 +1,3 @@
-# ctest: LABEL sdks,slow TIMEOUT 600 TAKES 40
 """Each official CloudEvents SDK runs a settlement and a cleanup on PostgreSQL 17 without a superuser.
 
 A client reads one JSON order a line and replies with a line: it sends an event, or reads `count` records of a topic.
@@ -36,7 +35,7 @@ def python():
         run([sys.executable, "-m", "venv", "--system-site-packages", folder])
         run([folder / "bin/pip", "install", "--quiet", "cloudevents==2.2.0"], limit=600)
 
-    return [cached("cloudevents-python-2.2.0", install) / "bin/python", HERE / "client.py"], {}
+    return [cached("cloudevents-python-2.2.0", install) / "bin/python", HERE / "sdk_client.py"], {}
 
 
 def javascript():

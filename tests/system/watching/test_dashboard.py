@@ -1,4 +1,3 @@
-# ctest: LABEL rules TIMEOUT 60
 """The dashboard has what Grafana reads of one: without a Grafana at hand, that is what can be said of its form. tests/system/watching/test_queries.py asks its questions."""
 import json
 

@@ -1,4 +1,3 @@
-# ctest: LABEL watching,slow TIMEOUT 1200 TAKES 60
 """A real Prometheus scrapes a coordinator under load: it takes every metric, and no question of the rules and of the dashboard comes back empty."""
 import json
 import re

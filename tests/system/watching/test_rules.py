@@ -1,4 +1,3 @@
-# ctest: LABEL rules TIMEOUT 600
 """Each alert fires when it should and is silent when it nearly should, says which command helps, and leads to one that there is."""
 import json
 import re

@@ -1,4 +1,3 @@
-# ctest: LABEL watching TIMEOUT 600 TAKES 20
 """What only the database knows is asked by one coordinator of all, and by another one when that is gone; an old transaction that holds back vacuum is seen."""
 import re
 

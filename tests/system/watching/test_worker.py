@@ -1,4 +1,3 @@
-# ctest: LABEL watching TIMEOUT 600 TAKES 15
 """lease-worker tells Prometheus what became of its items, and how often a gate turned it away."""
 import urllib.request
 

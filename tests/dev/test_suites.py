@@ -1,4 +1,3 @@
-# ctest: LABEL dev TIMEOUT 60 TAKES 1
 """`./dev test all` goes on after a failure, and can be resumed after a failure or a kill."""
 
 import subprocess

@@ -1,4 +1,3 @@
-# ctest: LABEL versions,long TIMEOUT 900 TAKES 120 BUSY
 """The other versions of PostgreSQL that the documentation names: what of sql/ depends most on the server is tried on each. All of `sql` and `guard`: `./dev test --postgres 18 sql guard`."""
 import contextlib
 import os
@@ -9,12 +8,14 @@ import sys
 import psycopg2
 import pytest
 
-TESTS = pathlib.Path(__file__).resolve().parent.parent
+TESTS = pathlib.Path(__file__).resolve().parents[2]
 
 import rules
 from harness import Postgres
 from postgres import VERSIONS, program_folder
 from system import temporary_folder
+
+pytestmark = pytest.mark.long
 
 FILES = ("sql/test_lanes.py", "sql/test_items.py", "sql/test_line.py", "sql/test_rights.py", "sql/guard/test_matrix.py",
          "sql/guard/test_related_rows.py", "sql/guard/test_statements.py", "sql/guard/test_subscriber.py")

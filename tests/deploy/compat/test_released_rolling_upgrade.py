@@ -1,4 +1,3 @@
-# ctest: LABEL compat TIMEOUT 900 TAKES 45
 """A rolling upgrade from each release since 0.2.0, while programs on its clients hold leases with the default TTL.
 
 The tests share one upgraded deployment. The audit comes last so that it covers what the others did.
@@ -95,11 +94,7 @@ def migrate_a_copy(site):
 
 @pytest.fixture(
     scope="module",
-    params=[
-        pytest.param(commit, id=version, marks=() if commit == release.LATEST else pytest.mark.slow)
-        for version, commit in release.VERSIONS.items()
-        if version != "0.1.0"
-    ],
+    params=[pytest.param(commit, id=version) for version, commit in release.VERSIONS.items() if version != "0.1.0"],
 )
 def site(request, postgres, kafka, build):
     folder = folder_of(request, build) / request.param[:7]

@@ -1,4 +1,3 @@
-# ctest: LABEL dev TIMEOUT 180
 """With an empty cache and no network, `./dev` says what it needs to download."""
 
 import sys

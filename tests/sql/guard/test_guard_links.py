@@ -1,4 +1,3 @@
-# ctest: LABEL guard TIMEOUT 300 TAKES 12
 """Every link is followed or listed, also without foreign keys, and a guard can start from a run's queries."""
 
 import psycopg2

@@ -1,4 +1,3 @@
-# ctest: LABEL dev TIMEOUT 60
 """The tests' programs get the Python client's bytecode, and never that of an earlier text."""
 
 import os

@@ -1,4 +1,3 @@
-# ctest: LABEL dev,slow TIMEOUT 900 TAKES 120
 """`dev up` is started again and again on one application's database. Each time, its forwarder is killed."""
 
 import contextlib

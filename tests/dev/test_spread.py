@@ -1,4 +1,3 @@
-# ctest: LABEL dev TIMEOUT 120
 """`./dev test slow` runs each behavior once, and none of them never."""
 
 import collections
@@ -34,9 +33,9 @@ def run_spread(folder, **environment):
     return re.findall(r"test_(\w)\.py::test_(\w+?)(?:\[(\w+)-(.*)\])? PASSED", said)
 
 
-def test_versions_of_a_server__divide_the_files(tmp_path):
-    shares = [{file for file, *_ in run_spread(tmp_path, LEASE_TEST_SHARE=f"{share}/3")} for share in range(3)]
-    assert shares == [set("adg"), set("beh"), set("cf")]
+def test_seed__gives_each_file_another_server(tmp_path):
+    first, second = (run_spread(tmp_path, LEASE_TEST_SEED=seed) for seed in "12")
+    assert {test for _, test, *_ in set(first) & set(second)} == {"skips"}
 
 
 def test_each_behavior__passes_once_and_the_files_differ_in_their_server(tmp_path):

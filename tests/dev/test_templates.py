@@ -1,4 +1,3 @@
-# ctest: LABEL dev TIMEOUT 300 TAKES 20
 """A test's copy of the template is as good as a database that `leasectl migrate` has just filled."""
 
 import contextlib

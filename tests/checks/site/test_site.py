@@ -1,4 +1,3 @@
-# ctest: LABEL site,slow TIMEOUT 1500 TAKES 90 BUSY
 """The site that `./dev docs` builds: it has no broken link, and a reader finds pages by its sidebar and its search."""
 
 import runpy

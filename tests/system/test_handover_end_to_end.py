@@ -1,4 +1,3 @@
-# ctest: LABEL kafka TIMEOUT 120 TAKES 6
 """The coordinator grants a queued start with the end of its blocker, and never at that end's cost."""
 
 import pytest

@@ -1,0 +1,70 @@
+"""The markers select what they say, and all test files can share a process."""
+
+import collections
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from release import ROOT
+
+TESTS = """
+import pytest
+@pytest.mark.default_for("postgresql")
+@pytest.mark.parametrize("server", ["postgresql", "mysql"])
+def test_pay(server): pass
+@pytest.mark.default
+def test_seal(): pass
+@pytest.mark.long
+def test_soak(): pass
+def test_refund(): pass
+"""
+LOGGING_TESTS = """
+import os, time, pytest
+pytestmark = {marks}
+@pytest.mark.parametrize("step", range(4))
+def test_step(step):
+    time.sleep(0.1)
+    with open("steps", "a") as log: print(__name__, os.getpid(), file=log)
+"""
+
+
+def run_pytest(folder, *words):
+    shutil.copy(ROOT / "pytest.ini", folder)
+    command = [sys.executable, "-B", "-m", "pytest", "-q", "-p", "selection", ".", *words]
+    environment = {"PYTHONPATH": ROOT / "tests/support"}
+    return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=120)
+
+
+@pytest.mark.default_for("default")
+@pytest.mark.parametrize("suite", ["default", "slow", "long"])
+def test_each_test__is_in_one_suite(tmp_path, suite):
+    expected = {"default": ["pay[postgresql]", "seal"], "slow": ["pay[mysql]", "refund"], "long": ["soak"]}
+    (tmp_path / "test_a.py").write_text(TESTS)
+    lines = run_pytest(tmp_path, "--collect-only", "-m", suite).stdout.splitlines()
+    assert [line.removeprefix("test_a.py::test_") for line in lines if "::" in line] == expected[suite]
+
+
+def test_variant_that_does_not_exist__is_an_error(tmp_path):
+    (tmp_path / "test_a.py").write_text(TESTS.replace('default_for("postgresql")', 'default_for("renamed")'))
+    done = run_pytest(tmp_path, "-m", "default")
+    assert done.returncode != 0 and "default_for names test_pay[renamed]" in done.stdout
+
+
+def test_file__stays_in_one_worker_and_can_run_alone(tmp_path):
+    (tmp_path / "test_a.py").write_text(LOGGING_TESTS.format(marks="pytest.mark.alone"))
+    (tmp_path / "test_b.py").write_text(LOGGING_TESTS.format(marks="[]"))
+    assert run_pytest(tmp_path, "-n", "2").returncode == 0
+    steps = (tmp_path / "steps").read_text().splitlines()
+    assert steps == [steps[0]] * 4 + [steps[-1]] * 4
+
+
+@pytest.mark.default
+def test_modules_on_the_tests_path__have_different_names():
+    """pytest puts the folder of each test file on the path, so a second module of the same name would be hidden."""
+    folders = {path.parent for path in (ROOT / "tests").rglob("test_*.py")}
+    folders |= {ROOT / "tools/local", ROOT / "tests/support", ROOT / "tests/clients/support"}
+    modules = {path.resolve() for folder in folders for path in folder.glob("*.py")}
+    counts = collections.Counter(module.name for module in modules)
+    assert [name for name, count in counts.items() if count > 1] == ["conftest.py"]

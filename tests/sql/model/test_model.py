@@ -1,0 +1,11 @@
+"""Compares lease.apply with the reference model, on random commands."""
+
+import pytest
+
+from processes import run
+
+
+@pytest.mark.default_for("sample")
+@pytest.mark.parametrize("options", [("--commands", 10000), ()], ids=["sample", "full"])
+def test_rules__agree_with_the_model(build, options):
+    print(run([f"{build}/tests/sql/model/model_driver", *options]))
