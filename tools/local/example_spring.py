@@ -11,6 +11,7 @@ from decimal import Decimal
 from pathlib import Path
 
 from cache import cached
+from downloads import building_with_maven
 from example_database import LOGIN, NAME, OWNER, OnMariadb, ShopDatabase
 from example_shop import EXAMPLES, Shop
 from kafka import JVM_QUICK
@@ -44,7 +45,8 @@ def build(source: Path) -> Path:
                 shutil.copytree(folder, Path(work, name), ignore=shutil.ignore_patterns("target"))
             Path(work, "pom.xml").write_text(BOTH, encoding="utf-8")
             words = ["package", "--projects", "shop", "--also-make", "-Dmaven.test.skip", "-Dmaven.javadoc.skip"]
-            run(["mvn", "--quiet", "--batch-mode", *words], cwd=work, env={"MAVEN_OPTS": " ".join(JVM_QUICK)})
+            with building_with_maven("the Spring example"):
+                run(["mvn", "--quiet", "--batch-mode", *words], cwd=work, env={"MAVEN_OPTS": " ".join(JVM_QUICK)})
             target.mkdir()
             shutil.copy(Path(work, "shop/target/app.jar"), target)
 

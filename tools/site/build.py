@@ -11,7 +11,7 @@ from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
 from cache import cached
-from downloads import downloading
+from downloads import building_with_maven, downloading
 from processes import run
 
 HERE = Path(__file__).resolve().parent
@@ -41,7 +41,8 @@ def javadoc() -> Path:
     def build(folder: Path) -> None:
         with tempfile.TemporaryDirectory() as temporary:
             copy = shutil.copytree(java, Path(temporary, "java"), ignore=shutil.ignore_patterns("target"))
-            run(["mvn", "--quiet", "--batch-mode", "package"], cwd=copy, limit=900)
+            with building_with_maven("the Java client"):
+                run(["mvn", "--quiet", "--batch-mode", "package"], cwd=copy, limit=900)
             for jar in copy.glob("*/target/*-javadoc.jar"):
                 with zipfile.ZipFile(jar) as archive:
                     archive.extractall(folder / jar.name.rsplit("-", 2)[0])
