@@ -7,7 +7,7 @@ import subprocess
 from pathlib import Path
 
 import release
-from applications import python_environment
+from applications import python
 from harness import Place
 from java_client import JAVA
 from kafka import JVM_QUICK
@@ -99,6 +99,8 @@ class Deployment(contextlib.ExitStack):
 
     def _install(self):
         self.place = self.enter_context(contextlib.closing(Place(*self.servers, self.folder / secrets.token_hex(3))))
+        if not self.is_released:
+            self.place.copy_schema()
         small_topics(self.place, 1)
         self._deploy()
         self.waits = Waits(self.place.database, self.app)
@@ -140,5 +142,4 @@ class Deployment(contextlib.ExitStack):
             return [*JAVA, *JVM_QUICK, "-cp", classpath, "histories.HistoryHost", shop.jdbc_url, self.bank.url]
         settings = {key.upper(): value for key, value in shop.login.items()}
         settings |= {"ENGINE": f"django.db.backends.{shop.dialect}", "NAME": shop.login["database"]}
-        python = ["env", f"PYTHONPATH={tree}/clients/python/src", python_environment() / "bin/python", "-B"]
-        return [*python, HERE / "history_host.py", json.dumps(settings), self.bank.url]
+        return [*python(tree), HERE / "history_host.py", json.dumps(settings), self.bank.url]
