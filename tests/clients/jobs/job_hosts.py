@@ -13,7 +13,7 @@ SEED = int(os.environ.get("LEASE_TEST_SEED", "7"))
 CONTRACTS, ROUNDS, TTL_S, LIMIT_S = 200, 2, 4, 300
 
 
-class Site:
+class JobHosts:
     def __init__(self, place, shop, restart, command, environment, folder):
         self.place, self.shop, self.restart_database, self.random = place, shop, restart, random.Random(SEED)
         self.command, self.environment, self.log = command, environment, (folder / "hosts.log").open("a")

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from applications import python
 from java_client import JAVA
-from job_hosts import CONTRACTS, LIMIT_S, ROUNDS, SEED, Site
+from job_hosts import CONTRACTS, LIMIT_S, ROUNDS, SEED, JobHosts
 from kafka import JVM_QUICK
 from mysql import MARIADB, MYSQL
 from mysql_fixtures import chosen_flavor, running_server
@@ -50,7 +50,7 @@ def test_django_on_postgresql(place, tmp_path):
         environment = {"DATABASE": json.dumps(settings | {"ENGINE": "django.db.backends.postgresql"})}
         command = [*python(), Path(__file__).with_name("host.py")]
         check(
-            Site(
+            JobHosts(
                 place,
                 shop,
                 lambda: (server.crash(), server.start()),
@@ -68,4 +68,4 @@ def test_spring_on_mysql(place, tmp_path):
     with running_server(MYSQL if chosen_flavor() == MARIADB else chosen_flavor()) as server:
         shop = prepare(mysql_shop(server.create_database()), place)
         environment = {"DATABASE": shop.jdbc_url} | place.environment()
-        check(Site(place, shop, lambda: (server.kill(), server.start()), command, environment, tmp_path))
+        check(JobHosts(place, shop, lambda: (server.kill(), server.start()), command, environment, tmp_path))

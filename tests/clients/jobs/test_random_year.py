@@ -24,7 +24,7 @@ import pytest
 from applications import python
 from bank import Bank
 from java_client import JAVA
-from job_hosts import LIMIT_S, SEED, TTL_S, Site
+from job_hosts import LIMIT_S, SEED, TTL_S, JobHosts
 from kafka import JVM_QUICK
 from leasectl import YES, Leasectl
 from mysql import MARIADB, MYSQL
@@ -65,7 +65,7 @@ def beginning(number):
     return datetime.datetime(year, index + 1, 1, tzinfo=datetime.UTC)
 
 
-class Year(Site):
+class Year(JobHosts):
     version, loops = 1, 2
 
     def __init__(self, place, database, bank, framework, folder):

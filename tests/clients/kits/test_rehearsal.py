@@ -175,7 +175,7 @@ class Market:
         self.bank.clear()
 
 
-@pytest.fixture(scope="module", params=["sqlite", "postgresql"])
+@pytest.fixture(scope="module", params=["sqlite", "postgresql", "mysql", "mariadb"])
 def shop(request):
     yield from shop_with_models(request)
 

@@ -11,7 +11,7 @@ from rehearsed_tables import filled_shop
 from royalties import execute
 
 
-@pytest.fixture(scope="module", params=["sqlite", "postgresql"])
+@pytest.fixture(scope="module", params=["sqlite", "postgresql", "mysql", "mariadb"])
 def shop(request):
     yield from filled_shop(request)
 

@@ -6,7 +6,7 @@ from frameworks import client_of
 from shops import shop_on
 
 
-@pytest.fixture(scope="module", params=["postgresql", "mariadb"])
+@pytest.fixture(scope="module", params=["postgresql", "mariadb", "mysql"])
 def shop(request, place):
     with shop_on(request.param, request) as shop:
         yield shop.guard(place)

@@ -9,7 +9,7 @@ import pytest
 from frameworks import client_of, leasehold
 from holders import ScriptHolder, StoppedError
 from races import Race, begin, levels_of, new_chance
-from shops import run_on, shop_on
+from shops import run_on
 
 CONFLICTS = ("40001", "40P01", 1020, 1213)
 
@@ -37,12 +37,6 @@ class BareWriter:
                 if code not in ("LE101", 1644, *CONFLICTS) or leasehold.RowLeased.find(error):
                     raise
                 raise StoppedError("conflict" if code in CONFLICTS else "LeaseLost", error) from error
-
-
-@pytest.fixture(scope="module", params=["postgresql", "mariadb", "mysql"])
-def shop(request, place):
-    with shop_on(request.param, request) as shop:
-        yield shop.guard(place)
 
 
 @pytest.fixture

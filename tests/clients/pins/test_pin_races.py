@@ -1,4 +1,4 @@
-"""A sample of test_pin_races_in_full.py, on MariaDB and a PostgreSQL database apart from the coordinator's."""
+"""A sample of test_pin_races_in_full.py, on databases apart from the coordinator's."""
 
 from holders import PythonHolder
 from races import Race, interleave, interleavings, new_chance

@@ -22,7 +22,7 @@ class Payout(django.db.models.Model):
         app_label, db_table = "fenced", "payout"
 
 
-@pytest.fixture(scope="module", params=["postgresql", "mariadb"])
+@pytest.fixture(scope="module", params=["postgresql", "mariadb", "mysql"])
 def shop(request, place):
     yield from fenced_shop(request.param, request, place)
 

@@ -21,7 +21,7 @@ from waiting import eventually
 NUMBERS = itertools.count()
 
 
-@pytest.fixture(scope="module", params=["postgresql", "mariadb"])
+@pytest.fixture(scope="module", params=["postgresql", "mariadb", "mysql"])
 def shop(request, place):
     with shop_on(request.param, request) as shop:
         yield shop.guard(place)

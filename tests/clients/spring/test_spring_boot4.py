@@ -1,21 +1,12 @@
-"""All of test_spring_transactions.py on Spring Boot 4, with Spring Batch 6 and Hibernate 7."""
+"""Spring Boot 3 and 4 each have their own job listener."""
 
 import subprocess
 
 import pytest
 
-from applications import Application
 from java_client import JAVA
 from kafka import JVM_QUICK
 from spring_builds import compile_java, join, libraries, starter
-from test_spring_transactions import *  # noqa: F403
-
-
-@pytest.fixture(scope="module")
-def app(place):
-    with Application(place, "jpa", boot=4) as app:
-        yield app
-
 
 WIRING = """public class Main {
     @org.springframework.context.annotation.Bean leasehold.spring.%s lease() { return null; }
