@@ -24,6 +24,7 @@ CLANG_FORMAT = ("clang-format-19", f"--style=file:{ROOT}/.clang-format")
 CLANG_TIDY = ("clang-tidy-19", "--quiet", f"--config-file={ROOT}/.clang-tidy", f"-p={ROOT}/build")
 # Following calls takes nine tenths of clang-tidy's time, and a file of the latest release has passed that.
 SHALLOW = tuple(f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"))
+INCLUDE = re.compile(r'#\s*include ["<](?:[^">]*/)?([^">]+)')
 RUFF_CONFIG = f"--config={ROOT}/ruff.toml"
 PYTHON_CLIENT = "clients/python/src/leasehold"
 GENERATED = ("_messages.py", "Messages.java")  # a line for each message of the catalogue
@@ -67,6 +68,35 @@ def released_files() -> set[str]:
     return released - changed
 
 
+def affected_c_files(files: list[str], released: set[str]) -> set[str]:
+    """Those that have changed since the release, or that include such a header, directly or through others."""
+    includes = {name: set(INCLUDE.findall(Path(name).read_text(encoding="utf-8"))) for name in files}
+    affected = set(files) - released
+    while True:
+        headers = {Path(name).name for name in affected}
+        more = {name for name in files if includes[name] & headers} - affected
+        if not more:
+            return affected
+        affected |= more
+
+
+def settled_files(released: set[str]) -> set[str]:
+    """The files that passed clang-tidy or checkstyle in the latest release, with the same rules and headers."""
+    if not released >= {".clang-tidy", "tests/checks/lint/checkstyle.xml"}:
+        return set()
+    c_files = run(["git", "ls-files", "--cached", "--others", "--exclude-standard", "-z", "*.c", "*.h"]).split("\0")
+    return released - affected_c_files(list(filter(os.path.isfile, c_files)), released)
+
+
+def by_import_root(files: list[str]) -> list[list[str]]:
+    """Groups Python files that mypy can check together, because their modules have different names."""
+    groups: dict[Path, list[str]] = {}
+    for name in files:
+        root = next(folder for folder in Path(name).absolute().parents if not (folder / "__init__.py").exists())
+        groups.setdefault(root, []).append(name)
+    return list(groups.values())
+
+
 def language_of(path: Path) -> str | None:
     if path.suffix:
         return LANGUAGES.get(path.suffix)
@@ -105,10 +135,11 @@ def eslint() -> list[str]:
 
 
 def checks(files: list[str], released: set[str]) -> Iterator[Step]:
+    unsettled = sorted(set(files) - settled_files(released))
     if c := written_in("c", files):
         yield "clang-format", [*CLANG_FORMAT, "--dry-run", "--Werror", *c]
         new_headers = "|".join(f"(^|/){re.escape(name)}$" for name in c if name.endswith(".h"))
-        for name in c:
+        for name in written_in("c", unsettled):
             # Checked on its own, a header has no callers for its inline functions.
             extra = ["--extra-arg=-Wno-unused-function"] if name.endswith(".h") else []
             extra += SHALLOW if name in released else ()
@@ -121,14 +152,13 @@ def checks(files: list[str], released: set[str]) -> Iterator[Step]:
         if any(name.startswith(PYTHON_CLIENT) for name in python):
             config = [f"--cache-dir={os.devnull}", f"--config-file={ROOT}/clients/python/pyproject.toml"]
             yield "mypy", [python_tool("mypy"), "--strict", *config, f"{ROOT}/{PYTHON_CLIENT}"]
-        for name in python:
-            if not name.startswith(("tests/", "clients/python/")):
-                yield "mypy", [python_tool("mypy"), "--strict", *imports, f"--cache-dir={os.devnull}", name]
+        for group in by_import_root([name for name in python if not name.startswith(("tests/", "clients/python/"))]):
+            yield "mypy", [python_tool("mypy"), "--strict", *imports, f"--cache-dir={os.devnull}", *group]
     if shell := written_in("shell", files):
         yield "shellcheck", ["shellcheck", *shell]
     if sql := [name for name in written_in("sql", files) if name != "sql/schema.sql"]:  # generated, and never loaded
         yield "plpgsql_check", [sys.executable, f"{HERE}/plpgsql.py", *sql]
-    if java := written_in("java", files):
+    if java := written_in("java", unsettled):
         yield "checkstyle", ["checkstyle", "-c", f"{HERE}/checkstyle.xml", *java]
     if javascript := written_in("javascript", files):
         yield "eslint", [*eslint(), *javascript]

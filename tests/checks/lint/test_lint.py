@@ -41,6 +41,20 @@ def test_an_accepted_file_is_checked_again_after_a_change(tmp_path):
     assert codes == [0, 1, 1]
 
 
+def test_released_file__is_checked_again_after_a_change_to_its_headers(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    sources = {
+        "changed.h": "",
+        "middle.h": '#include "common/changed.h"',
+        "user.c": "#include <middle.h>",
+        "other.c": "",
+    }
+    for name, text in sources.items():
+        (tmp_path / name).write_text(text)
+    released = set(sources) - {"changed.h"}
+    assert lint.affected_c_files(list(sources), released) == {"changed.h", "middle.h", "user.c"}
+
+
 def test_format_fixes_layout(tmp_path):
     (tmp_path / "tests").mkdir()
     (tmp_path / "tests/layout.py").write_text("print( 1 )\n")
