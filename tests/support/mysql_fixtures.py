@@ -1,15 +1,16 @@
-"""MariaDB and MySQL servers, which each test process starts for itself on first use."""
+"""MariaDB and MySQL servers, which each worker starts for itself on first use, and restores after each file."""
 
 import contextlib
+import functools
 import os
 
 import pytest
 
-from mysql import MARIADB, MYSQL, MysqlServer
+from mysql import MARIADB, MYSQL, MysqlServer, rows_of
 from system import temporary_folder
 from waiting import eventually
 
-__all__ = ["any_mysql_server", "mariadb_server", "mysql_database", "mysql_server"]
+__all__ = ["any_mysql_server", "mariadb_server", "mysql_database", "mysql_server", "server_of_flavor"]
 
 
 def chosen_flavor():
@@ -47,20 +48,50 @@ def catch_up(replica, primary):
     eventually(lambda: replica.query("SHOW DATABASES LIKE %s", (marker,)), 120, "the replica has caught up")
 
 
+def accounts_of(server):
+    """Includes the roles, whose host is empty on MariaDB."""
+    return set(server.query("SELECT user, host FROM mysql.user"))
+
+
+@contextlib.contextmanager
+def restored_afterwards(server):
+    """Drops the databases and accounts that were added meanwhile, and resets the global variables."""
+    databases, accounts = set(server.query("SHOW DATABASES")), accounts_of(server)
+    variables = set(server.query("SHOW GLOBAL VARIABLES"))
+    yield server
+    server.disconnect_all()
+    for name, value in variables - set(server.query("SHOW GLOBAL VARIABLES")):
+        server.query(f"SET GLOBAL {name} = %s", [int(value) if value.isdigit() else value])
+    with contextlib.closing(server.connect(init_command="SET foreign_key_checks = 0")) as connection:
+        for (name,) in set(server.query("SHOW DATABASES")) - databases:
+            rows_of(connection, f"DROP DATABASE `{name.replace('`', '``')}`")
+    for user, host in accounts_of(server) - accounts:
+        if host:
+            server.query("DROP USER %s@%s", (user, host))
+        else:
+            server.query("DROP ROLE %s", (user,))
+
+
 @pytest.fixture(scope="session")
-def mariadb_server():
-    with running_server(MARIADB) as server:
+def server_of_flavor():
+    with contextlib.ExitStack() as servers:
+        yield functools.cache(lambda flavor: servers.enter_context(running_server(flavor)))
+
+
+@pytest.fixture(scope="module")
+def mariadb_server(server_of_flavor):
+    with restored_afterwards(server_of_flavor(MARIADB)) as server:
         yield server
 
 
-@pytest.fixture(scope="session")
-def mysql_server():
+@pytest.fixture(scope="module")
+def mysql_server(server_of_flavor):
     """From conda-forge, so a test that uses it is skipped without a conda client."""
-    with running_server(MYSQL if chosen_flavor() == MARIADB else chosen_flavor()) as server:
+    with restored_afterwards(server_of_flavor(MYSQL if chosen_flavor() == MARIADB else chosen_flavor())) as server:
         yield server
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def any_mysql_server(request):
     return request.getfixturevalue("mariadb_server" if chosen_flavor() == MARIADB else "mysql_server")
 
