@@ -5,12 +5,18 @@ import secrets
 
 import pytest
 
-from audited import audited_place, file_or_worker
+from audited import audited_place
 from maven import install_client
 from mirror import Mirror
+from selection import is_default_suite
 from services import Services
 
 HERE = pathlib.Path(__file__).resolve().parent
+
+
+def file_or_worker(config, **_):
+    """A fixture's scope. In the default suite, a place's start and audit take longer than the few tests of a file."""
+    return "session" if is_default_suite(config) else "module"
 
 
 @pytest.fixture(scope=file_or_worker)
@@ -18,7 +24,7 @@ def place(request, kafka, build):
     gate = [(HERE.parents[1] / "sql/gate/gate.sql").read_text(encoding="utf-8")]
     grants = ("USAGE ON", "SELECT ON ALL TABLES IN", "SELECT ON ALL SEQUENCES IN")
     gate += [f"GRANT {grant} SCHEMA lease_gate TO lease_reader" for grant in grants]
-    with audited_place(request, kafka, build, "clients", gate) as place:
+    with audited_place(request, kafka, build, gate) as place:
         yield place
 
 

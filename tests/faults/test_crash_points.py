@@ -6,8 +6,6 @@ import json
 import os
 import random
 
-import pytest
-
 import books
 from load import Load
 from waiting import eventually
@@ -58,7 +56,6 @@ def test_killed_at_every_point__the_books_balance(place):
     kill_under_load(place, POINTS, ROUNDS, COMMANDS)
 
 
-@pytest.mark.default
 def test_killed_around_a_commit__the_books_balance(small_place):
     kill_under_load(small_place, AROUND_A_COMMIT, 1, 4000)
 

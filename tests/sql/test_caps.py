@@ -7,8 +7,6 @@ import pytest
 from bundle_commands import KIND, bulk, finish, opt_in, states, take
 from rules import Meanwhile, claim, command, moment, request, start, waits_for_a_lock
 
-pytestmark = pytest.mark.default
-
 
 def cap(lane, kind, most):
     lane.query("UPDATE lease.kind SET max_held = %s WHERE kind = %s", (most, kind))
@@ -25,6 +23,7 @@ def serve(lane, at):
     return lane.grants_after(number)
 
 
+@pytest.mark.default
 def test_items__get_the_room_that_an_end_or_a_change_makes(lane):
     cap(lane, "cleanup", 2)
     lane.decide(*map(request, "abcdefg"), claim("w1", 1), claim("w2", 9, wait_ms=900000), at=0)

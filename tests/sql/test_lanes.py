@@ -9,8 +9,6 @@ import pytest
 
 from rules import Grant, Meanwhile, claim, eventually, request, start, waits_for_a_lock
 
-pytestmark = pytest.mark.default
-
 RETRY = (psycopg2.errors.SerializationFailure, psycopg2.errors.DeadlockDetected)
 
 
@@ -379,6 +377,7 @@ def test_journal_numbers_are_gapless_when_a_lane_rolls_back(a, b, watcher):
     assert numbers(watcher) == [1, 2]
 
 
+@pytest.mark.default
 def test_journal_numbers_are_drawn_in_commit_order(a, b, watcher):
     """B began after A and would like to commit first: it may not have a number below one that is not visible yet."""
     a.apply(start("s1"))
@@ -454,6 +453,7 @@ def test_F13_a_batch_of_a_coordinator_that_lost_its_partition_is_refused(a, b):
     b.commit()
 
 
+@pytest.mark.default
 def test_F12_offsets_do_not_go_back_and_no_batch_counts_twice(a, b):
     epoch, _ = take(a, "a")
     assert claims(a, epoch, -1, 5) == []

@@ -53,7 +53,10 @@ def pytest_itemcollected(item):
 def turn_of(item):
     if item.get_closest_marker("early"):
         return 0
-    return 2 if item.get_closest_marker("alone") else 1
+    if item.get_closest_marker("alone"):
+        return 3
+    # The coordinator that the clients' tests may share runs until the end, and uses a processor even when it is idle.
+    return 2 if item.nodeid.startswith("tests/clients/") else 1
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -25,7 +25,6 @@ def small_stage(small_place):
     return Stage(small_place)
 
 
-@pytest.mark.default
 def test_settlement__second_run_is_refused_then_takes_over_and_the_late_finish_is_stale(stage):
     first = stage.ask("settlement", "start", "royalty-2026-06", {"holder": "run-a", "ttl_ms": 6000, "resources": ["album/1"]})
     assert first["outcome"] == "granted"
@@ -117,7 +116,6 @@ JUNK = [
 ]
 
 
-@pytest.mark.default
 def test_junk__becomes_a_dead_letter_byte_for_byte_and_the_stream_goes_on(stage):
     headers = [("plain", b"text"), ("twice", b"1"), ("twice", b"2"), ("null", None), ("bytes", b"\xff\x00\x01")]
     origins = []

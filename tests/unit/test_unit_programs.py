@@ -6,9 +6,13 @@ import pytest
 
 from processes import run
 
-pytestmark = [pytest.mark.default, pytest.mark.early]
+pytestmark = pytest.mark.early
+
+PROGRAMS = sorted(source.stem for source in Path(__file__).parent.glob("test_*.c"))
+WAITING = {"test_http", "test_kafka"}  # They spend minutes on waiting for deadlines.
 
 
-@pytest.mark.parametrize("program", sorted(source.stem for source in Path(__file__).parent.glob("test_*.c")))
+@pytest.mark.default_for(*sorted(set(PROGRAMS) - WAITING))
+@pytest.mark.parametrize("program", PROGRAMS)
 def test_program(build, program):
     print(run([f"{build}/tests/unit/{program}"], cwd=f"{build}/tests/unit"))

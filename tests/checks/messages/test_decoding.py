@@ -7,8 +7,6 @@ import pytest
 import canonical
 import examples
 
-pytestmark = pytest.mark.default
-
 STRUCTURED = [("content-type", "application/cloudevents+json")]
 
 

@@ -13,8 +13,6 @@ import canonical
 import examples
 import strict_json
 
-pytestmark = pytest.mark.default
-
 STRUCTURED = [("content-type", "application/cloudevents+json")]
 IDENTITY = ("specversion", "id", "source", "type", "subject")
 BY_TEXT = {"payload", "result", "new", "old", "items"}      # members whose own text is looked up

@@ -7,7 +7,7 @@ import pytest
 
 from services import LONG, request, result_of, state_of
 
-pytestmark = [pytest.mark.default, pytest.mark.parametrize("language", ["c", "java", "python"])]
+pytestmark = pytest.mark.parametrize("language", ["c", "java", "python"])
 
 
 def test_worker__reports_each_ending_once(place, services, name):

@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from emulators import emulated, programs
-from java_client import ROOT
 from processes import run
+from python_client import compiled_client
 
 
 @pytest.mark.default_for("s3-media")
@@ -14,6 +14,6 @@ from processes import run
 @pytest.mark.parametrize("cloud", ["s3", "google", "azure"])
 def test_storage(tmp_path, cloud, location):
     with emulated(cloud, tmp_path) as environment:
-        environment |= {"PYTHONPATH": f"{ROOT}/clients/python/src", "CLOUD": cloud, "LOCATION": location}
+        environment |= {"PYTHONPATH": str(compiled_client()), "CLOUD": cloud, "LOCATION": location}
         said = run([programs(cloud) / "python", "-B", Path(__file__).parent / "hosts/clouds.py"], env=environment)
     assert "Ran 13 tests" in said

@@ -69,7 +69,6 @@ def connect_at(app, level):
     return connect
 
 
-@pytest.mark.default_for("postgresql-django")
 @pytest.mark.parametrize("framework", ["django", "sqlalchemy", "driver"])
 def test_keys_in_use_are_kept_and_counted(place, app, framework):
     outbox, deleted, forgotten = new_kind(place, "--bundle", "100"), [], []

@@ -18,8 +18,6 @@ from processes import run
 from python_client import compiled_client
 from shops import shop_on
 
-pytestmark = pytest.mark.early
-
 PROJECT = Path(__file__).parent / "project"
 OTHER_DJANGOS = ["4.1.13", "4.2.30", "5.0.14", "5.1.15", "6.0.11", "6.1.3"]
 DRIVERS = ["confluent-kafka==2.16.2", "psycopg2-binary==2.9.13"]

@@ -23,8 +23,6 @@ from shops import mysql_shop, postgresql_shop
 from spring_builds import join
 from waiting import eventually
 
-pytestmark = pytest.mark.early
-
 
 class SearchedApplication:
     """An application, to which a call is a line of JSON. `root` is its folder, or None for a bucket."""

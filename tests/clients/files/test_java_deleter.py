@@ -7,8 +7,6 @@ from file_service import lock_waits
 from outboxes import app_on
 from shops import mysql_shop, postgresql_shop
 
-pytestmark = pytest.mark.early
-
 
 @pytest.mark.parametrize(
     ("server", "boot", "level"),

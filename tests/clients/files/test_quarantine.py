@@ -200,7 +200,6 @@ def reasons(place, site):
     return " ".join(error for _, error in rows)
 
 
-@pytest.mark.default_for("postgresql-None")
 @pytest.mark.parametrize("quarantine", [None, DAY])
 def test_a_worker_without_its_volume__waits(place, site, quarantine):
     site.put("volume/dropped", "volume/used"), site.use("used"), site.call("enqueue", "dropped")
@@ -262,7 +261,6 @@ def test_a_file_that_is_wanted_back__passes_the_backlog(place, site):
         assert deleter.counts["quarantined"] < 2000
 
 
-@pytest.mark.default_for("postgresql")
 def test_erase__removes_a_file_and_its_copy_and_says_who_asked(place, site):
     site.put("leak", "other"), site.call("enqueue", "leak")
     events = []

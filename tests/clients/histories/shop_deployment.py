@@ -17,6 +17,7 @@ from java_client import JAVA
 from kafka import JVM_QUICK
 from leasectl import YES
 from processes import Child, free_port
+from python_client import compiled_client
 from shops import mysql_shop, postgresql_shop
 from spring_builds import OPTIONAL, compile_java, join, libraries, starter
 from waiting import eventually
@@ -123,7 +124,7 @@ class ShopDeployment(Deployment):
     def _host_command(self):
         env = ["env", f"SHOP_FIRST_MONTH={self.first_month}", f"SHOP_BANK_URL={self.bank_url}", "no_proxy=127.0.0.1"]
         if self.framework == "django":
-            env += [f"PYTHONPATH={release.ROOT}/clients/python/src:{self.source}", f"SHOP_DATABASE={self.app.url}"]
+            env += [f"PYTHONPATH={compiled_client()}:{self.source}", f"SHOP_DATABASE={self.app.url}"]
             env += ["DJANGO_SETTINGS_MODULE=config.settings"]
             return [*env, python_environment() / "bin/python", "-B", HERE / "shop_host.py"]
         sources = [path for path in sorted(self.job_file.parent.iterdir()) if path.stem not in UNUSED_CLASSES]

@@ -50,7 +50,6 @@ def check(shop_on, folder, seeded):
     return check
 
 
-@pytest.mark.default_for("django-shop")
 @pytest.mark.parametrize("stack", ["python on postgresql", "java on mariadb"], ids=["django-shop", "spring-shop"])
 def test_sample(check, stack):
     check(SAMPLE.split(), stack, sellers=24)

@@ -109,7 +109,6 @@ def test_slow_watch__finds_a_change_that_lasts(job):
     assert "uncompared_commits" in job.lacks()
 
 
-@pytest.mark.default_for("mariadb-python-output", "postgresql-java-output")
 @pytest.mark.parametrize("option", ["output", "discard"])
 def test_undisturbed_call__takes_two_digests(job, option):
     assert (job.call(f"{option} slow"), job.readings) == ("finished", 2)
@@ -183,7 +182,6 @@ def test_move_to_a_server_with_other_hashes__is_no_late_change(job, on_postgresq
         assert len(moved.late_changes()) == 1
 
 
-@pytest.mark.default
 def test_fast_form__tells_similar_rows_apart_in_any_time_zone(place):
     results = ["(5.0)", "(-5.0)", "(1::bigint)", "(4294967296)", "(1), (1)", "(1), (1), (1)", "(NULL)", "('')"]
     results += ["(1, 70), (2, 60)", "(1, 60), (2, 70)", "(17, 0)", "(1, 70)", "(timestamptz '2026-06-01 00:00+09')"]

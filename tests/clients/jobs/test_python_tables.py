@@ -82,7 +82,6 @@ def test_read(job, caplog, read, options, table):
     assert ("neither guarded nor watched" in caplog.text) == bool(table) and "cannot see" not in caplog.text
 
 
-@pytest.mark.default_for("postgresql")
 def test_table_that_a_watch_has_only_as_an_alias__is_reported_and_is_no_doubt(job):
     def has_doubts(period):
         run = f"settlement/{job.name}/{period}"
@@ -129,7 +128,6 @@ def test_partition__counts_as_its_table(job):
     assert reported(job) == ["its chunks read fee"]
 
 
-@pytest.mark.default_for("postgresql-discard", "postgresql-exempt", "postgresql-operator")
 @pytest.mark.parametrize("remedy", ["discard", "exempt", "operator"])
 def test_table_that_the_discard_leaves__keeps_a_job_from_starting_over(job, remedy):
     def discard(chunk):
@@ -149,7 +147,6 @@ def test_table_that_the_discard_leaves__keeps_a_job_from_starting_over(job, reme
     assert (call(**options), job.paid(), job.problems()) == (Outcome.FINISHED, ALL_AT_60, {})
 
 
-@pytest.mark.default_for("postgresql")
 def test_table_that_the_discard_leaves__is_reported_for_a_job_without_declared_output(job):
     work, options = doing(job, "INSERT INTO wallet VALUES (1, 5)"), {"period": JUNE, "output": None}
     job.fail_at(20, work, **options)

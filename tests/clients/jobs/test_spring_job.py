@@ -5,8 +5,6 @@ import pytest
 from royalties import royalty_shop
 from spring_job_runner import check, junit
 
-pytestmark = pytest.mark.early
-
 
 @pytest.mark.default
 @pytest.mark.repeats

@@ -84,16 +84,7 @@ def test_run__freezes_its_rows_and_finishes_unchanged(place, shop, stack, start,
     assert shop.paid(contract) == [70] and is_editable(shop, edit(contract))
 
 
-@pytest.mark.default_for(
-    "postgresql-django-before",
-    "postgresql-django-between",
-    "postgresql-sqlalchemy-before",
-    "postgresql-sqlalchemy-between",
-    "postgresql-driver-before",
-    "postgresql-driver-between",
-    "postgresql-other driver-before",
-    "postgresql-other driver-between",
-)
+@pytest.mark.default_for("postgresql-django-before")
 @pytest.mark.parametrize("when", ["before", "between"])
 def test_revoked_run__commits_nothing_more_and_frees_its_lease(place, shop, stack, start, contract, name, when):
     with pytest.raises(leasehold.LeaseLost, match="revoked"), start(stack) as run:

@@ -63,7 +63,7 @@ def test_no_change__finishes_unchanged(place, shop, stack, start, contract, name
     assert result_of(place, name, "finished")["basis"] == "unchanged" and shop.paid(contract) == [70]
 
 
-@pytest.mark.default_for("postgresql-django", "postgresql-sqlalchemy", "postgresql-driver")
+@pytest.mark.default_for("postgresql-django")
 def test_change__rolls_back_and_the_retry_pays_the_new_rate(place, shop, stack, start, contract, name):
     with pytest.raises(leasehold.BasisChanged, match="SELECT rate") as raised:
         with start(transactional=True) as run, stack.transaction(run):

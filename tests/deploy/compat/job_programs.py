@@ -13,6 +13,7 @@ from applications import python_environment
 from java_client import JAVA
 from kafka import JVM_QUICK
 from processes import Child
+from python_client import compiled_client
 from settlers import Settler
 from shops import mysql_shop, postgresql_shop
 from spring_builds import OPTIONAL, compile_java, join, libraries, starter
@@ -43,7 +44,7 @@ class Jobs(Settler):
         return self.database.query(rows, (client, period))
 
     def _run(self, version, client, *words):
-        environment = self.ctl.environment | {"PYTHONPATH": f"{self.tree}/clients/python/src"}
+        environment = self.ctl.environment | {"PYTHONPATH": str(compiled_client(self.tree))}
         environment["DATABASE"] = self._jdbc_url()
         if client == "python":
             command = [sys.executable, "-B", PROGRAMS / version / "job.py"]
@@ -65,7 +66,7 @@ def money_program(version, client, tree, place, app, bank, store):
     environment = place.environment(app_database=app.url) | {"DATABASE": shop.jdbc_url}
     if client == "python":
         program = PROGRAMS / version / "money.py"
-        command = ["env", f"PYTHONPATH={tree}/clients/python/src", sys.executable, "-B", program]
+        command = ["env", f"PYTHONPATH={compiled_client(tree)}", sys.executable, "-B", program]
     else:
         command = java_command(version, "", "Money", tree, "batch|jpa|hib|logback")
     command, pipe = ["setpriv", "--pdeathsig", "KILL", *command, bank.url, store], subprocess.PIPE
@@ -100,7 +101,7 @@ class Archive:
         if self.framework == "django":
             settings = {key.upper(): value for key, value in shop.login.items()}
             settings |= {"ENGINE": f"django.db.backends.{shop.dialect}", "NAME": shop.login["database"]}
-            environment |= {"DATABASE": json.dumps(settings), "PYTHONPATH": f"{tree}/clients/python/src"}
+            environment |= {"DATABASE": json.dumps(settings), "PYTHONPATH": str(compiled_client(tree))}
             command = [python_environment() / "bin/python", "-B", PROGRAMS / "0.5.0/documents.py"]
         else:
             command = java_command("0.5.0", "spring-archive", "archive.Documents", tree, "batch")

@@ -20,7 +20,6 @@ DUMP = f"{VALUES}print(pickle.dumps(values).hex())"
 LOAD = f"{VALUES}print(pickle.loads(bytes.fromhex(sys.argv[1])) == values)"
 
 
-@pytest.mark.default_for("0.8.0")
 @pytest.mark.parametrize("commit", release.since("0.4.0"))
 def test_part__loads_in_the_other_version(commit):
     released, present = python(release.source(commit)), python()

@@ -105,7 +105,6 @@ def write_by_every_route(lane, fence):
     return set(codes)
 
 
-@pytest.mark.default
 @pytest.mark.parametrize("has_rows", [False, True])
 def test_fenced_table__takes_rows_by_any_route_only_while_the_run_is_live(host, has_rows):
     writer, fence = host.connect(), host.start(has_rows)
@@ -143,7 +142,6 @@ def test_updates__pass_unless_they_change_the_fence(host):
         assert cause(writer, f"DELETE FROM {table}") is None
 
 
-@pytest.mark.default
 @pytest.mark.parametrize("level", LEVELS)
 @pytest.mark.parametrize("has_rows", [False, True])
 def test_open_write__keeps_successors_and_edits_out_until_it_ends(host, level, has_rows):
@@ -166,7 +164,6 @@ def test_write__is_refused_from_a_snapshot_that_still_shows_the_run(host, level)
     assert edit(writer, INSERT.format(fence)) == ("LE101" if level == LEVELS[0] else "40001")
 
 
-@pytest.mark.default
 @pytest.mark.parametrize("before", ["SELECT", "SET CONSTRAINTS ALL IMMEDIATE; SET CONSTRAINTS ALL DEFERRED"])
 def test_open_write__does_not_commit_once_the_run_is_stopped(host, before):
     writer, fence = host.connect(), host.start()
@@ -212,7 +209,6 @@ def test_writer__needs_no_privilege_of_leasehold(labelled, connect):
     assert writer.query("SELECT * FROM lease_guard.fenced_tables ORDER BY 1")[1] == ("payout", "fence", False)
 
 
-@pytest.mark.default
 def test_stale_upsert__leaves_its_successors_row(host):
     upsert = "INSERT INTO payout VALUES (1, '{}', {}) ON CONFLICT (n) DO UPDATE SET state = excluded.state"
     host.stop(stale := host.start())

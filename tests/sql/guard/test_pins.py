@@ -11,9 +11,8 @@ from contracts import code_of, edit
 from label import EDITS, LEVELS, begin
 from standalone_pins import GUARD, TYPE, Pin, fixture_application, fixture_editor, fixture_lane, fixture_open_session  # noqa: F401
 
-pytestmark = pytest.mark.default
 
-
+@pytest.mark.default
 def test_pin__edit_and_pin_exclude_each_other_at_every_level(lane, editor):
     for level in LEVELS:
         for ids in (["1"], []):
@@ -30,6 +29,7 @@ def test_pin__edit_and_pin_exclude_each_other_at_every_level(lane, editor):
                 assert pin.call("close_pin") == pin.call("close_pin") == "unchanged", case
 
 
+@pytest.mark.default
 def test_pin__an_edit_after_the_expiry_decides_the_verdict(lane, editor):
     pin = Pin(lane)
     assert pin.take("1") == "intact"

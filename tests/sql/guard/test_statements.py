@@ -54,7 +54,6 @@ def scans_of(lane, table):
     return lane.value("SELECT seq_scan + idx_scan FROM pg_stat_xact_all_tables WHERE relid = %s::regclass", (table,))
 
 
-@pytest.mark.default
 def test_bulk__is_refused_for_its_last_row_and_keeps_starts_from_exactly_its_rows(database, lane, connect):
     editor = connect(database)
     assert run_over(lane, "last", f"deal/{ROWS}")
@@ -105,7 +104,6 @@ def test_rows__that_one_statement_replaces_keep_their_side_rows(lane):
     assert lane.query("SELECT id FROM lease.side_row WHERE id::int < 5 ORDER BY 1") == [("1",), ("2",), ("4",)]
 
 
-@pytest.mark.default
 def test_copy__is_checked(lane):
     assert run_over(lane, "r", "deal/2")
     with pytest.raises(Exception, match="cut of deal 2 cannot be changed"), lane.connection.cursor() as cursor:

@@ -22,7 +22,6 @@ def verify(lane, grant):
     return None
 
 
-@pytest.mark.default
 @pytest.mark.parametrize("resource", [ONE, ALL])
 def test_verify__keeps_the_rows_past_the_expiry_until_the_results_commit(database, connect, lane, editor, resource):
     grant, other = run_over(lane, "r", resource), connect(database)
@@ -36,7 +35,6 @@ def test_verify__keeps_the_rows_past_the_expiry_until_the_results_commit(databas
     assert run_over(lane, "r", ONE) and verify(editor, grant) == "lost"
 
 
-@pytest.mark.default
 def test_verify__refuses_after_a_rewrite_or_an_end_that_the_snapshot_hides(database, lane, editor):
     grant = run_over(lane, "r", ONE)
     database.query("ALTER TABLE share_ratio ALTER pct TYPE int USING pct + 1")

@@ -51,7 +51,6 @@ def revoke(shop, pin):
     return shop.pins("CALL lease_guard.revoke_pin(%s)", pin.run)[0][0]
 
 
-@pytest.mark.default
 @pytest.mark.parametrize("has_rows", [False, True])
 def test_fenced_table__takes_rows_by_any_route_only_while_the_pin_is_intact(shop, has_rows):
     pin = shop.pin().take([1]) if has_rows else empty_pin(shop)
@@ -91,7 +90,6 @@ def test_updates__pass_unless_they_change_the_fence(shop):
     assert cause(shop.sql, "DELETE FROM paid") is None
 
 
-@pytest.mark.default
 def test_stale_upsert__leaves_its_successors_row(shop):
     upsert = "INSERT INTO paid VALUES (1, '{}', {}) ON DUPLICATE KEY UPDATE state = VALUES(state)"
     pin = empty_pin(shop)
@@ -115,7 +113,6 @@ def test_select_limit__refuses_no_valid_row(shop):
     assert revoke(shop, pin) == "revoked" and cause(writer, INSERT, pin.fence) == "revoked"
 
 
-@pytest.mark.default_for("REPEATABLE READ")
 @pytest.mark.parametrize("level", LEVELS)
 def test_write_and_stop__exclude_each_other_in_both_orders(shop, level):
     writer, editor, pin = shop.session(), shop.session(), shop.pin().take([1], ttl_ms=0)

@@ -69,7 +69,6 @@ def test_pin__freezes_its_rows_and_their_relatives_until_it_is_closed(shop):
     assert whole.close() == "unchanged"
 
 
-@pytest.mark.default
 def test_bulk_edit__skips_lookups_only_for_itself_and_only_without_pins(shop):
     numbers = "JSON_TABLE(CONCAT('[0', REPEAT(',0', 599), ']'), '$[*]' COLUMNS (n FOR ORDINALITY)) j"
     editor, bulk = shop.session(), "UPDATE contract SET rate = rate + 1 WHERE id > 3 ORDER BY id"
@@ -108,7 +107,6 @@ def test_editors_settings__change_no_verdict(shop, setting):
     assert (live.verify(shop.sql), expired.verify(shop.sql)) == ("intact", "changed")
 
 
-@pytest.mark.default
 def test_rejection__names_resource_run_holder_and_latest_expiry(shop):
     pin = shop.pin(run="settlement/6월 정산", holder="배치-1").take([1], ttl_ms=60_000)
     assert pin.extend(3_600_000) == "intact"
@@ -150,7 +148,6 @@ def test_expiry__admits_edits_and_no_result_commits_after_one(shop):
     assert shop.sql("SELECT * FROM payout") == []
 
 
-@pytest.mark.default
 def test_highest_fence__wins_among_pins_of_a_row_or_a_run(shop):
     oldest, old, other, new = shop.pin(), shop.pin(), shop.pin(), shop.pin()
     old.take([1])
@@ -171,7 +168,6 @@ def test_highest_fence__wins_among_pins_of_a_row_or_a_run(shop):
     assert (twin.open(), twin.extend(), twin.verify(shop.sql)) == ("stale", "lost", "lost")
 
 
-@pytest.mark.default
 def test_whole_table__and_rows_wait_for_each_other(shop):
     rows, whole, later = shop.pin().take([1]), shop.pin(), shop.pin()
     assert (whole.open(0), whole.rows(None), whole.detail) == ("intact", "held", f"{rows.run} (batch-1)")
@@ -180,7 +176,6 @@ def test_whole_table__and_rows_wait_for_each_other(shop):
     assert (later.open(), later.rows([2]), whole.extend()) == ("intact", "pinned", "superseded")
 
 
-@pytest.mark.default
 def test_parts__must_all_be_pinned_and_give_one_digest(shop):
     shop.guard("album", "--type", "album", "--columns", "price")
     pin = shop.pin()
@@ -202,7 +197,6 @@ def test_parts__must_all_be_pinned_and_give_one_digest(shop):
     assert shop.sql("SELECT type, needs_pin FROM lease_guard.types ORDER BY 1") == [("album", 1), ("contract", 1)]
 
 
-@pytest.mark.default
 def test_open_transactions__block_neither_renewal_nor_close(shop):
     pin = shop.pin().take([1])
     editor, results = shop.session().begin(), shop.session().begin()
@@ -213,7 +207,6 @@ def test_open_transactions__block_neither_renewal_nor_close(shop):
     assert pin.close() == "unchanged"
 
 
-@pytest.mark.default
 def test_revoke__thaws_the_rows_and_stops_the_results(shop):
     pin = shop.pin().take([1])
     assert shop.pins("CALL lease_guard.revoke_pin(%s)", pin.run) == [("revoked", "1")]
@@ -221,7 +214,6 @@ def test_revoke__thaws_the_rows_and_stops_the_results(shop):
     assert (shop.sql.tries(EDIT), pin.verify(shop.sql), pin.close()) == (True, "revoked", "revoked")
 
 
-@pytest.mark.default
 @pytest.mark.parametrize(("state", "verdict"), [("revoked", "revoked"), ("ended", "unchanged")])
 def test_busy_ending__stops_later_commits_and_keeps_the_rows(shop, state, verdict):
     pin, results = shop.pin().take([1]), shop.session().begin()
@@ -236,7 +228,6 @@ def test_busy_ending__stops_later_commits_and_keeps_the_rows(shop, state, verdic
     assert (pin.close(), shop.sql.tries(EDIT), pin.verify(shop.sql)) == (verdict, True, state)
 
 
-@pytest.mark.default
 def test_rejection__under_a_whole_table_names_the_row_if_the_edit_or_the_pin_has_its_key(shop):
     shop.pin().take(None)
     edits = "INSERT INTO contract (id) VALUES (9)", "DELETE FROM share WHERE id = 2", "DELETE FROM line"
@@ -245,7 +236,6 @@ def test_rejection__under_a_whole_table_names_the_row_if_the_edit_or_the_pin_has
         assert shop.sql.refusal(edit).startswith("contract/2 ")
 
 
-@pytest.mark.default
 def test_listed_columns__of_a_related_table_leave_its_others_editable(bare_shop):
     shop = bare_shop
     shop.sql("ALTER TABLE share ADD is_paid boolean")
@@ -263,7 +253,6 @@ def test_listed_columns__of_a_related_table_leave_its_others_editable(bare_shop)
     assert "not in the guard" in shop.leasectl("guard", "add", *GUARD, "--columns", "payout.amount").check(DATA).err
 
 
-@pytest.mark.default
 def test_calls__check_their_arguments_and_leave_the_session_as_it_was(shop):
     settings = "SELECT @@innodb_lock_wait_timeout, @@lock_wait_timeout, @@group_concat_max_len, @@sql_mode"
     settings += ", @@sql_safe_updates"
@@ -292,7 +281,6 @@ def test_calls__check_their_arguments_and_leave_the_session_as_it_was(shop):
     assert shop.sql("SELECT * FROM payout") == []
 
 
-@pytest.mark.default
 def test_old_pins__are_purged_behind_a_floor(shop):
     never, closed, abandoned = shop.pin(), shop.pin().take([1]), shop.pin().take([2], ttl_ms=0)
     assert closed.close() == "unchanged"

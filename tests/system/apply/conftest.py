@@ -1,15 +1,15 @@
-"""A coordinator for each file or worker, and an application on each server that Leasehold has not touched."""
+"""A coordinator for each file, and an application on each server that Leasehold has not touched."""
 
 import pytest
 
 from adopters import application_on
-from audited import audited_place, file_or_worker
+from audited import audited_place
 from outboxes import SERVERS
 
 
-@pytest.fixture(scope=file_or_worker)
+@pytest.fixture(scope="module")
 def place(request, kafka, build):
-    with audited_place(request, kafka, build, "apply") as place:
+    with audited_place(request, kafka, build) as place:
         yield place
 
 

@@ -21,7 +21,6 @@ def guarded(place, shop):
     return {row["table"].split(".")[-1] for row in rows if row["protected"]}
 
 
-@pytest.mark.default_for("postgresql", "mariadb")
 def test_first_run__needs_at_most_one_script_and_the_second_changes_nothing(place, shop):
     assert set(other_than_in_place(shop.apply(place, "--plan").check(YES)).values()) == {"missing"}
     shop.apply(place, "--check").check(NO)

@@ -34,7 +34,6 @@ def record(shop, job, fence=1, **plan):
     )
 
 
-@pytest.mark.default_for("postgresql", "mariadb")
 def test_everything_is_reported_at_once(place, shop):
     shop.write("[application]\nname = {name}\nlogin = {login}\n[guard contract]\nchild = share\n")
     assert ("not_applied", "contract") in doctor(place, shop, NO, shop.file)
@@ -114,7 +113,6 @@ def test_output_entries__name_the_tables_that_the_clients_take(place, shop):
     assert named == {f"settlement/job{number}" for number, entry in enumerate(entries) if entries[entry]}
 
 
-@pytest.mark.default
 @pytest.mark.parametrize("shop", ["postgresql"], indirect=True)
 @pytest.mark.parametrize(
     ("line", "cause"),
@@ -163,7 +161,6 @@ def all_rows(place, shop):
     return Leasectl.of(place, app_database=shop.owner.url)("doctor", shop.file, "-o", "json").json
 
 
-@pytest.mark.default_for("postgresql")
 def test_dropped_key__is_a_problem_until_the_advice_is_run(place, shop):
     def findings():
         return [row for row in all_rows(place, shop) if row["check"] == "key_missing"]
@@ -192,7 +189,6 @@ def test_kind_whose_workers_have_died__is_reported_although_no_item_waits(place,
     eventually(lambda: unserved() == {shop.transfers, shop.files}, 60, every=1)
 
 
-@pytest.mark.default
 @pytest.mark.parametrize("shop", ["postgresql"], indirect=True)
 def test_currency__is_missed_unless_the_amount_converts_it(place, shop):
     shop.write("[application]\nname = {name}\n[jobs]\n")
@@ -221,7 +217,6 @@ def test_advice_for_a_period__has_whole_commands(place, shop):
     place.ctl(*(shop.owner.url if word == "URL" else word for word in shlex.split(command)))
 
 
-@pytest.mark.default
 @pytest.mark.parametrize("shop", ["postgresql"], indirect=True)
 def test_installation__is_checked_too_and_fails_only_on_a_coordinators_host(place, shop):
     def state_of_topics(**settings):

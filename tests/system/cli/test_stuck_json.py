@@ -14,8 +14,6 @@ from leasectl import USAGE, YES, Leasectl
 from pages import ROOT
 from processes import free_port
 
-pytestmark = pytest.mark.default
-
 WHO = " --actor NAME --reason TEXT"
 RELEASED = [
     ("halted", "cleanup.events", "leasectl accept cleanup.events --plan"),

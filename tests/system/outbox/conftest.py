@@ -1,18 +1,18 @@
-"""A coordinator for each file or worker, and an application with an outbox on each server."""
+"""A coordinator for each file, and an application with an outbox on each server."""
 
 import secrets
 
 import pytest
 
-from audited import audited_place, file_or_worker
+from audited import audited_place
 from forwarding import leasehold
 from leasectl import Leasectl
 from outboxes import SERVERS, app_on
 
 
-@pytest.fixture(scope=file_or_worker)
+@pytest.fixture(scope="module")
 def place(request, kafka, build):
-    with audited_place(request, kafka, build, "outbox") as place:
+    with audited_place(request, kafka, build) as place:
         yield place
 
 

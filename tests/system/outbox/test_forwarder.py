@@ -12,7 +12,6 @@ from processes import free_port
 from waiting import eventually
 
 
-@pytest.mark.default_for("mariadb")
 def test_rows__run_once_each_through_kills_of_two_forwarders(place, app, kind, client):
     keys = [unicodedata.normalize("NFD", f"계약서 '\"\\ {number}") for number in range(2500)]
     payloads = {key: {"n": number, "pad": "가" * (9000 if number < 20 else 0)} for number, key in enumerate(keys)}

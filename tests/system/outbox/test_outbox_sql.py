@@ -21,7 +21,6 @@ from waiting import eventually
 ERRORS = (psycopg2.Error, pymysql.Error)
 COMPOSED = "계약서.pdf"
 DECOMPOSED = unicodedata.normalize("NFD", COMPOSED)
-DEFAULT_SERVERS = [pytest.param(server, marks=pytest.mark.default) for server in ("postgresql", "mariadb")]
 
 
 @pytest.fixture(scope="module")
@@ -29,7 +28,7 @@ def leasectl(build):
     return Leasectl(f"{build}/coordinator/cli/leasectl")
 
 
-@pytest.fixture(scope="module", params=[*DEFAULT_SERVERS, "mysql"])
+@pytest.fixture(scope="module", params=SERVERS)
 def installed(request, leasectl):
     with app_on(request.param, request, leasectl) as app:
         yield app
@@ -59,6 +58,7 @@ def is_blocked(app):
     return app.query("SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()")
 
 
+@pytest.mark.default_for("mariadb")
 def test_enqueue__replaces_delay_and_payload_and_follows_the_transaction(app):
     one = app.session()
     one.enqueue("files", "rolled back").rollback()
@@ -82,6 +82,7 @@ def test_keys__differ_by_any_byte(app):
     assert app.keys() == [COMPOSED]
 
 
+@pytest.mark.default_for("mariadb", "postgresql")
 def test_withdraw__answers_for_each_stage(app):
     one = app.session()
     assert one.withdraw("files", "a") == "none"
@@ -312,6 +313,7 @@ def test_take__with_a_full_window_examines_few_rows_and_repeats_seldom(app):
     assert min(costs) < 2000 and app.query("SELECT count(*) FROM leasehold_outbox WHERE is_sent") == [(8000,)]
 
 
+@pytest.mark.default_for("postgresql")
 def test_take__keeps_to_the_window_and_still_repeats(app):
     one = app.session()
     for key in "abcde":
@@ -323,6 +325,7 @@ def test_take__keeps_to_the_window_and_still_repeats(app):
     assert one.withdraw("files", "d") == "withdrawn"
 
 
+@pytest.mark.default_for("mariadb", "postgresql")
 def test_copy__gives_a_worker_no_row(app):
     """A copy has the origin of the database that it was made from."""
     source = "leasehold_source" if app.is_mysql else "lease_outbox.source"
@@ -341,6 +344,7 @@ def test_copy__gives_a_worker_no_row(app):
     assert not app.is_mysql or [one.ask("lock_one", "files", key) for key in "ab"] == [["a"], []]
 
 
+@pytest.mark.default_for("mariadb")
 def test_resolve__acts_only_on_a_refused_row(app):
     one = app.session()
     one.enqueue("files", "a").enqueue("files", "b").commit()
@@ -387,7 +391,6 @@ def test_install__again_keeps_the_rows_and_waits_for_no_transaction(app, leasect
     assert app.keys() == ["a"]
 
 
-@pytest.mark.default_for("postgresql", "mariadb")
 @pytest.mark.parametrize("server", SERVERS)
 def test_printed_sql__installs_outbox_and_gate_in_one_database(request, leasectl, server):
     dialect = "postgresql" if server == "postgresql" else "mysql"
@@ -430,12 +433,10 @@ def test_install__does_not_stop_a_subscriber_of_all_tables(leasectl):
         eventually(lambda: copy.query("SELECT id FROM file"), 60, "the writes arrive")
 
 
-@pytest.mark.default
 def test_install__needs_a_database(leasectl):
     assert "--app-database" in leasectl("outbox", "install").check(CONFIGURATION).err
 
 
-@pytest.mark.default
 def test_roles__the_application_enqueues_and_the_keeper_forwards(request, leasectl):
     with app_on("postgresql", request, leasectl) as app:
         user, keeper = (app.database.connect(app.database.login(f"lease_gate_{role}")) for role in ("user", "keeper"))
