@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 5
 """max_held through races, queues and bundles. The reference model covers single commands and expiries."""
 
 import itertools
@@ -24,6 +23,7 @@ def serve(lane, at):
     return lane.grants_after(number)
 
 
+@pytest.mark.default
 def test_items__get_the_room_that_an_end_or_a_change_makes(lane):
     cap(lane, "cleanup", 2)
     lane.decide(*map(request, "abcdefg"), claim("w1", 1), claim("w2", 9, wait_ms=900000), at=0)

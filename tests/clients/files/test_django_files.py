@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 240
 """Runs Django's test runner on project/, whose migration installs the outbox and a guard in the test databases."""
 
 import ast
@@ -88,6 +87,7 @@ def test_project(request, bare_place, tmp_path, server, django):
             assert done.returncode == 0 and re.search(r"Ran [1-9]\d* test", done.stderr), done.stderr[-20000:]
 
 
+@pytest.mark.default
 def test_barriers_of_static_files_and_of_storages_by_row(request, tmp_path):
     with shop_on("sqlite", request) as shop, shop_on("sqlite", request) as other:
         databases = json.dumps({"default": settings_of(shop), "other": settings_of(other)})
@@ -96,6 +96,7 @@ def test_barriers_of_static_files_and_of_storages_by_row(request, tmp_path):
         assert "Ran 15 tests" in run([*command, "-k", "Libraries"], cwd=PROJECT, env=environment)
 
 
+@pytest.mark.default
 @pytest.mark.parametrize("dialect", ["postgresql", "mysql"])
 def test_the_package_has_the_script_that_leasectl_prints(bare_place, dialect):
     printed = Leasectl.of(bare_place)("outbox", "install", f"--print-sql={dialect}").check(0).out

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 120
 """A Deleter with a quarantine, behind a real forwarder on each server, and what an operator can learn of its files."""
 
 import contextlib
@@ -87,6 +86,7 @@ def test_doctor__knows_whether_the_last_worker_has_a_quarantine(place, site):
         eventually(lambda: not reports(), 60)
 
 
+@pytest.mark.default_for("postgresql")
 def test_no_quarantine__needs_a_survey_that_is_newer_than_the_key(place, site, monkeypatch):
     monkeypatch.setattr(leasehold._files.alias_cache, "_LIFETIME_FACTOR_MIN", 1e9)
     site.put("a", "b")

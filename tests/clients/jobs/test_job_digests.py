@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 90
 """How often a job reads its watched query, and in which form it stores the digest. The server counts the readings."""
 
 import contextlib
@@ -103,6 +102,7 @@ def on_postgresql(shop):
         pytest.skip("only PostgreSQL has two forms")
 
 
+@pytest.mark.default_for("mariadb-python", "postgresql-java")
 def test_slow_watch__finds_a_change_that_lasts(job):
     assert (job.call("output slow", "edit"), job.readings) == ("basis-changed", 2)
     assert (job.call("output slow", tag="second"), job.tags()) == ("finished", ["second"] * 3)

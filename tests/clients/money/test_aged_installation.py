@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 300
 """What runs by itself or every day costs what is open, and not what is past. The servers say which statements ran."""
 
 import contextlib

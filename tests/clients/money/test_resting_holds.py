@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 200
 """A worker asks about a hold again without an attempt, for as long as nothing has changed."""
 
 from leasectl import YES

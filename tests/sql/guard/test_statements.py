@@ -1,4 +1,3 @@
-# ctest: LABEL guard TIMEOUT 300 TAKES 8
 """The triggers that check a statement's rows together, and the edits that must still reach the row trigger."""
 
 import io

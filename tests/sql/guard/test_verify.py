@@ -1,4 +1,3 @@
-# ctest: LABEL guard TIMEOUT 240
 """lease_guard.verify in the coordinator's database: results do not commit over rows that changed."""
 
 import psycopg2
@@ -48,7 +47,6 @@ def test_verify__refuses_after_a_rewrite_or_an_end_that_the_snapshot_hides(datab
     assert verify(editor, grant) == "40001" and verify(editor, grant) in ("ended", "lost")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "joining",
     [
@@ -67,7 +65,6 @@ def test_table__that_joins_the_guard_during_a_run_makes_it_changed(database, lan
     assert verify(editor, run_over(lane, "s", ONE)) is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "migration",
     [

@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb TIMEOUT 600 TAKES 20
 """Fenced tables on MySQL and MariaDB."""
 
 import pymysql
@@ -66,6 +65,7 @@ def test_fenced_table__takes_rows_by_any_route_only_while_the_pin_is_intact(shop
     assert {cause(shop.sql, write, pin.fence) for write in WRITES} == {"revoked"} and shop.sql(COUNT) == written
 
 
+@pytest.mark.default
 def test_fenced_table__names_each_cause(shop):
     pin, unsealed = shop.pin().take([1], ttl_ms=0), shop.pin()
     shop.sql("SET timestamp = UNIX_TIMESTAMP() - 3000, time_zone = '+09:00'")
@@ -90,7 +90,6 @@ def test_updates__pass_unless_they_change_the_fence(shop):
     assert cause(shop.sql, "DELETE FROM paid") is None
 
 
-@pytest.mark.slow
 def test_stale_upsert__leaves_its_successors_row(shop):
     upsert = "INSERT INTO paid VALUES (1, '{}', {}) ON DUPLICATE KEY UPDATE state = VALUES(state)"
     pin = empty_pin(shop)
@@ -100,7 +99,6 @@ def test_stale_upsert__leaves_its_successors_row(shop):
     assert shop.sql("SELECT state, fence FROM paid") == [("right", successor.fence)]
 
 
-@pytest.mark.slow
 def test_fence__that_a_later_trigger_sets_is_checked(shop):
     pin = empty_pin(shop)
     shop.sql(f"CREATE TRIGGER stamp BEFORE INSERT ON paid FOR EACH ROW SET NEW.fence = {pin.fence}")
@@ -108,7 +106,6 @@ def test_fence__that_a_later_trigger_sets_is_checked(shop):
     assert revoke(shop, pin) == "revoked" and cause(shop.sql, INSERT, "NULL") == "revoked"
 
 
-@pytest.mark.slow
 def test_select_limit__refuses_no_valid_row(shop):
     writer, pin = shop.session(), empty_pin(shop)
     writer("SET sql_select_limit = 0")
@@ -214,7 +211,6 @@ def test_commands__list_check_repair_and_remove(shop):
     assert shop.findings() == []
 
 
-@pytest.mark.slow
 def test_replica__gets_the_rows_and_refuses_the_pin_once_promoted(build):
     options = ["--log-bin=log", "--binlog-format=MIXED"]
     with (

@@ -1,4 +1,3 @@
-# ctest: LABEL kafka,sanitize TIMEOUT 600 TAKES 40
 """leasectl doctor checks an application whole. test_from_empty_servers.py has the manual's, which gets no finding."""
 
 import json

@@ -1,4 +1,3 @@
-# ctest: LABEL kafka,sanitize TIMEOUT 900 TAKES 60
 """The script of `leasectl apply --print-removal`."""
 
 import re

@@ -1,4 +1,3 @@
-# ctest: LABEL kafka,sanitize,slow TIMEOUT 900 TAKES 120
 """An ordinary migration changes a guarded table, and the owner repairs the guard as the manual says."""
 
 import secrets

@@ -1,0 +1,18 @@
+"""Runs the cmocka programs of this folder, as `ctest` does after a plain build."""
+
+from pathlib import Path
+
+import pytest
+
+from processes import run
+
+pytestmark = pytest.mark.early
+
+PROGRAMS = sorted(source.stem for source in Path(__file__).parent.glob("test_*.c"))
+WAITING = {"test_http", "test_kafka"}  # They spend minutes on waiting for deadlines.
+
+
+@pytest.mark.default_for(*sorted(set(PROGRAMS) - WAITING))
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_program(build, program):
+    print(run([f"{build}/tests/unit/{program}"], cwd=f"{build}/tests/unit"))
