@@ -37,7 +37,7 @@ CREATE TABLE lease.application_fault (
   cause text NOT NULL,
   since timestamp with time zone NOT NULL,
   CONSTRAINT application_fault_pkey PRIMARY KEY (subject, problem, database),
-  CONSTRAINT application_fault_problem_check CHECK (problem = ANY (ARRAY['setup_differs'::text, 'not_adopted'::text, 'name_taken'::text]))
+  CONSTRAINT application_fault_problem_check CHECK (problem = ANY (ARRAY['setup_differs'::text, 'not_adopted'::text, 'name_taken'::text, 'name_shared'::text]))
 );
 
 -- The released periods of which not every transfer is known to have had an item.
@@ -492,6 +492,8 @@ CREATE TABLE lease.kind (
   outbox_of text,   -- the application whose forwarder must feed it
   generation_floor integer,   -- after an adoption, the lowest generation of a run that is started again
   pause_cause text,   -- restore, while only leasectl outbox restored has asked for the pause
+  rate_per_minute integer,   -- pool with a rate: the most items granted in any minute.
+  outbox_left_at timestamp with time zone,   -- When outbox_of was last cleared. No earlier forwarder is missed.
   CONSTRAINT backoff_within_maximum CHECK (backoff_base_ms <= backoff_max_ms AND backoff_max_ms <= 86400000),
   CONSTRAINT brakes_admit_work CHECK (rate > 0 AND budget > 0 AND brake_after >= 0),
   CONSTRAINT budget_has_interval CHECK (budget_ms >= 1000 AND budget_ms <= '2592000000'::bigint),
@@ -503,6 +505,7 @@ CREATE TABLE lease.kind (
   CONSTRAINT kind_kind_check CHECK (kind ~ '^[a-z][a-z0-9_-]{0,31}$'::text),
   CONSTRAINT kind_mode_check CHECK (mode = ANY (ARRAY['run'::text, 'pool'::text, 'edit'::text])),
   CONSTRAINT kind_pkey PRIMARY KEY (kind),
+  CONSTRAINT kind_rate_per_minute_check CHECK (rate_per_minute > 0),
   CONSTRAINT kind_ttl_ms_check CHECK (ttl_ms > 0),
   CONSTRAINT only_items_cover_by_name CHECK (covers IS NULL OR mode = 'pool'::text),
   CONSTRAINT only_items_have_an_outbox CHECK (outbox_of IS NULL OR mode = 'pool'::text),
@@ -762,6 +765,7 @@ CREATE TABLE lease.period_attempt (
   CONSTRAINT period_attempt_pkey PRIMARY KEY (lease, kind, number)
 );
 CREATE INDEX period_attempt_by_prefix ON lease.period_attempt USING btree ("left"(result #>> '{transfers,kind}'::text[], 40) COLLATE "C", "left"(result #>> '{transfers,prefix}'::text[], 400) COLLATE "C") WHERE result ? 'transfers'::text;
+CREATE INDEX period_attempt_released ON lease.period_attempt USING btree (lease) WHERE result ? 'transfers'::text;
 
 -- The periods of jobs, for operators. It outlasts their leases and the journal.
 CREATE TABLE lease.period_history (

@@ -335,7 +335,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ or $labels.subject $labels.kind }} rows are refused'
-          description: Outbox rows are not sent, so their files are not deleted and their transfers are not paid. The coordinator refuses the rows, their kind has no topic, or the outbox is held because it was copied or restored.
+          description: Outbox rows are not sent, so their files are not deleted and their transfers are not paid. The coordinator refuses the rows, their kind has no topic, or the outbox is suspended because it was copied or restored.
           runbook: '"leasectl stuck --app-database URL" gives the cause.'
       - alert: LeaseholdStartsWait
         expr: max(lease_starts_waiting_seconds) > 3600

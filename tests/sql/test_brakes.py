@@ -156,6 +156,7 @@ def test_rate__counts_the_items_of_bundles_across_workers(lane):
     assert [count(take(lane, 9, at)) for at in (0, 0, 0.99, 1, 1.5, 2)] == [25, 0, 0, 25, 0, 25]
 
 
+@pytest.mark.default
 def test_rate__can_be_below_one_a_second(lane):
     lane.decide(bulk(names(9)), at=0)
     configure(lane, rate=1, rate_per_minute=2)

@@ -60,10 +60,12 @@ static bool fail(struct app_mysql *mysql, struct error *error) {
             kind = known_errors[i].kind;
         }
     mysql->is_broken |= strcmp(code, "app_db_lost") == 0;
-    if (number == ER_UNKNOWN_SYSTEM_VARIABLE && strstr(mysql_error(mysql->connection), "innodb_snapshot_isolation") != NULL)
-        return error_set(error, kind, code,
-                         "the server is too old (%s): upgrade it to MariaDB 10.11.8 or a later 10.11, or to 11.4.2 or later",
-                         mysql_get_server_info(mysql->connection));
+    if (number == ER_UNKNOWN_SYSTEM_VARIABLE &&
+        strstr(mysql_error(mysql->connection), "innodb_snapshot_isolation") != NULL)
+        return error_set(
+            error, kind, code,
+            "the server is too old (%s): upgrade it to MariaDB 10.11.8 or a later 10.11, or to 11.4.2 or later",
+            mysql_get_server_info(mysql->connection));
     if (strncmp(code, "LE", 2) == 0)
         return error_set(error, kind, code, "%s", mysql_error(mysql->connection));
     return error_set(error, kind, code, "MySQL error %u: %s", number, mysql_error(mysql->connection));

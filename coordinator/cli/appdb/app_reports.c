@@ -63,7 +63,8 @@ bool app_reports_find_late_edits(struct cli *cli, struct app_db *db, const char 
 
 bool app_reports_find_damage(struct cli *cli, struct app_db *db, const struct app_reader *reader, struct error *error) {
     if (app_db_dialect(db) == APP_MYSQL)
-        return ask(cli, db, &(struct question){.call = "check_guards(DATABASE())", .subject = "its damage"}, reader, error);
+        return ask(cli, db, &(struct question){.call = "check_guards(DATABASE())", .subject = "its damage"}, reader,
+                   error);
     bool has_pins = false;
     if (!app_reports_has_pins(db, &has_pins, error))
         return false;

@@ -16,10 +16,18 @@ bool app_reports_find_open_results(struct cli *cli, struct app_db *db, const cha
 bool app_reports_find_late_edits(struct cli *cli, struct app_db *db, const char *run, const struct app_reader *reader,
                                  struct error *error) MUST_USE;
 
-enum { APP_DAMAGE_TYPE, APP_DAMAGE_TABLE, APP_DAMAGE_CODE, APP_DAMAGE_STOPS_STARTS, APP_DAMAGE_FINDING, APP_DAMAGE_REMEDY };
+enum {
+    APP_DAMAGE_TYPE,
+    APP_DAMAGE_TABLE,
+    APP_DAMAGE_CODE,
+    APP_DAMAGE_STOPS_STARTS,
+    APP_DAMAGE_FINDING,
+    APP_DAMAGE_REMEDY
+};
 
 /* A row with those columns for each finding of a damaged guard. Likewise. */
-bool app_reports_find_damage(struct cli *cli, struct app_db *db, const struct app_reader *reader, struct error *error) MUST_USE;
+bool app_reports_find_damage(struct cli *cli, struct app_db *db, const struct app_reader *reader, struct error *error)
+    MUST_USE;
 
 /* Whether runs need pins in this database. */
 bool app_reports_has_pins(struct app_db *db, bool *ret_found, struct error *error) MUST_USE;

@@ -101,7 +101,7 @@ const struct cli_command command_adopt = {
         "A new installation begins with fence 1, below those that the application's database remembers, so its\n"
         "jobs and transfers stop. This raises the fences above those, and the journal records the actor and the\n"
         "reason. What is paid stays paid, and a refused or stopped transfer stays so. It changes nothing if that is\n"
-        "not needed, or while the other installation still works in the database. The outbox of a copy stays held.\n"
+        "not needed, or while the other installation still works in the database. A copy's outbox stays suspended.\n"
         "Needs the role lease_coordinator, and in --app-database the login that owns the tables.\n",
     .examples = "$ leasectl adopt --app-database mysql://owner@db/shop --actor ann --reason 'installed anew'\n"
                 "  after 'docker compose down --volumes'\n",

@@ -321,7 +321,8 @@ static enum cli_exit apply(struct plan *plan) {
         return fail(plan, "nothing was changed");
     }
     if (has(plan, "revoke") && !has_former_login(plan))
-        cli_note(plan->cli, "nothing is revoked: the file still names that login, no earlier file has, or a step differs");
+        cli_note(plan->cli,
+                 "nothing is revoked: the file still names that login, no earlier file has, or a step differs");
     if (has(plan, "print-sql"))
         return print(plan, script_append_sql);
     enum cli_exit code = changes && has_work(plan) ? make_alone(plan) : CLI_YES;

@@ -29,14 +29,16 @@ static void pass_section(void *context, const struct app_row *row) {
 
 /* Reads one row of each kind, because '0' follows '/'. */
 static bool list_job_kinds(struct plan *plan, struct buf *kinds, struct error *error) {
-    const char *sql = plan->dialect == APP_MYSQL
-        ? "SELECT SUBSTRING_INDEX(MIN(run), '/', 1) FROM leasehold_job WHERE run > $1"
-        : "SELECT split_part(min(run COLLATE \"C\"), '/', 1) FROM leasehold_job WHERE run COLLATE \"C\" > $1";
+    const char *sql =
+        plan->dialect == APP_MYSQL
+            ? "SELECT SUBSTRING_INDEX(MIN(run), '/', 1) FROM leasehold_job WHERE run > $1"
+            : "SELECT split_part(min(run COLLATE \"C\"), '/', 1) FROM leasehold_job WHERE run COLLATE \"C\" > $1";
     struct buf after = BUF_INIT, kind = BUF_INIT;
     bool is_ok = true;
     do {
         buf_reset(&kind);
-        is_ok = app_job_query(plan->db, sql, (const char *const[]){buf_text(&after)}, 1, &(struct app_reader){step_list_rows, &kind}, error);
+        is_ok = app_job_query(plan->db, sql, (const char *const[]){buf_text(&after)}, 1,
+                              &(struct app_reader){step_list_rows, &kind}, error);
         buf_appendf(kinds, "%s%s", kinds->size > 0 && kind.size > 0 ? ", " : "", buf_text(&kind));
         buf_reset(&after);
         buf_appendf(&after, "%s0", buf_text(&kind));

@@ -57,15 +57,20 @@ static bool check(struct removal *removal, const char *cause, const char *remedy
     return is_ok || lacks_table(removal);
 }
 
-#define PAY_FIRST "wait until it is sent, resolve it as 'leasectl stuck' advises, or cancel it if nobody is to be paid"
-#define SHARED "if that is this application's, add it to the file. Another application needs the set-up, so then remove only your guards, with 'leasectl guard remove'"
+#define PAY_FIRST                                                                                                      \
+    "wait until it is sent, or follow 'leasectl stuck'. If nobody is to be paid, cancel it, or dismiss it if it has "  \
+    "failed"
+#define SHARED                                                                                                         \
+    "if that is this application's, add it to the file. Another application needs the set-up, so then remove only "    \
+    "your guards, with 'leasectl guard remove'"
 
 static bool check_coordinator(struct removal *removal) {
     struct plan *plan = removal->plan;
     struct buf kinds = BUF_INIT;
     append_kinds(removal, SETUP_TRANSFERS, &kinds);
     const char *const parameters[] = {buf_text(&kinds), setup_file_get(&plan->file, "name"), plan->database.text, NULL};
-    bool is_ok = setup_query(plan->coordinator, cli_query("apply/removal_facts"), parameters, &removal->facts, &removal->error);
+    bool is_ok =
+        setup_query(plan->coordinator, cli_query("apply/removal_facts"), parameters, &removal->facts, &removal->error);
     buf_release(&kinds);
     if (!is_ok)
         return false;
@@ -85,11 +90,14 @@ static const char *count_dropped(const struct removal *removal) {
 /* Only the coordinator knows that an operator has stopped a transfer, whose record then stays unsent. */
 static bool check_records(struct removal *removal) {
     struct buf unpaid = BUF_INIT;
-    buf_appendf(&unpaid, "SELECT MIN(CONCAT(run, '/', payee)) FROM leasehold_transfer WHERE state <> 'sent' AND amount <> '0' HAVING COUNT(*) > %s",
+    buf_appendf(&unpaid,
+                "SELECT MIN(CONCAT(run, '/', payee)) FROM leasehold_transfer WHERE state <> 'sent' AND amount <> '0' "
+                "HAVING COUNT(*) > %s",
                 count_dropped(removal));
-    bool is_ok = check(removal, "a period is running or unfinished", "let its job finish it, or close it with 'leasectl close'",
-                       "SELECT MIN(run) FROM leasehold_job WHERE part = '' AND state IN ('working', 'mixed')") &&
-                 check(removal, "a transfer is not recorded as sent", PAY_FIRST, buf_text(&unpaid));
+    bool is_ok =
+        check(removal, "a period is running or unfinished", "let its job finish it, or close it with 'leasectl close'",
+              "SELECT MIN(run) FROM leasehold_job WHERE part = '' AND state IN ('working', 'mixed')") &&
+        check(removal, "a transfer is not recorded as sent", PAY_FIRST, buf_text(&unpaid));
     buf_release(&unpaid);
     return is_ok;
 }
@@ -99,10 +107,17 @@ static bool check_outbox(struct removal *removal) {
     const char *table = removal->is_mysql ? "leasehold_outbox" : "lease_outbox.item";
     struct buf files = BUF_INIT, quarantined = BUF_INIT, open = BUF_INIT;
     append_kinds(removal, SETUP_FILES, &files);
-    buf_appendf(&quarantined, "SELECT MIN(name) FROM %s WHERE CONCAT_WS('', payload, next_payload) LIKE '%%leasehold.purge%%'", table);
-    buf_appendf(&open, "SELECT MIN(name) FROM %s WHERE serial > 0 OR POSITION(CONCAT(',', kind, ',') IN '%s') = 0", table, buf_text(&files));
-    bool is_ok = check(removal, "a file is in quarantine", "let the worker purge it; docs/operating/removal.md says how to end the quarantine early", buf_text(&quarantined)) &&
-                 check(removal, "the outbox has work that is not done", "keep the forwarder and the workers running, and see 'leasectl stuck --app-database URL'", buf_text(&open));
+    buf_appendf(&quarantined,
+                "SELECT MIN(name) FROM %s WHERE CONCAT_WS('', payload, next_payload) LIKE '%%leasehold.purge%%'",
+                table);
+    buf_appendf(&open, "SELECT MIN(name) FROM %s WHERE serial > 0 OR POSITION(CONCAT(',', kind, ',') IN '%s') = 0",
+                table, buf_text(&files));
+    bool is_ok = check(removal, "a file is in quarantine",
+                       "let the worker purge it; docs/operating/removal.md says how to end the quarantine early",
+                       buf_text(&quarantined)) &&
+                 check(removal, "the outbox has work that is not done",
+                       "keep the forwarder and the workers running, and see 'leasectl stuck --app-database URL'",
+                       buf_text(&open));
     buf_release(&files);
     buf_release(&quarantined);
     buf_release(&open);
@@ -115,9 +130,11 @@ static const char *select_of(const char *name) {
 
 static bool check_database(struct removal *removal) {
     const struct plan *plan = removal->plan;
-    const char *pins = removal->is_mysql ? "SELECT MIN(p.run) FROM lease_guard.intact_pins p JOIN lease_guard.pin_home h USING (fence) "
-                                           "WHERE h.home = DATABASE() AND p.until > UTC_TIMESTAMP(6)"
-                                         : "SELECT min(run) FROM lease_guard.pinned";
+    const char *pins =
+        removal->is_mysql
+            ? "SELECT MIN(p.run) FROM lease_guard.intact_pins p JOIN lease_guard.pin_home h USING (fence) "
+              "WHERE h.home = DATABASE() AND p.until > UTC_TIMESTAMP(6)"
+            : "SELECT min(run) FROM lease_guard.pinned";
     for (const struct step *step = plan->steps; step < plan->steps + plan->count; step++)
         refuse(removal, "the database also serves what the file lacks", step->subject, SHARED);
     return check_records(removal) && check_outbox(removal) &&
@@ -125,7 +142,8 @@ static bool check_database(struct removal *removal) {
            check(removal, "your own SQL calls Leasehold", "take that call out, or the writes that reach it will fail",
                  select_of(removal->is_mysql ? "apply/removal_callers_mysql" : "apply/removal_callers")) &&
            (removal->is_mysql || check(removal, "a coordinator or a second application is in this database",
-                                       "it needs the set-up, so remove only your guards, with 'leasectl guard remove'", select_of("apply/removal_sharers")));
+                                       "it needs the set-up, so remove only your guards, with 'leasectl guard remove'",
+                                       select_of("apply/removal_sharers")));
 }
 
 /* ---- the script ---- */
@@ -142,7 +160,10 @@ static bool list_mysql_drops(struct removal *removal) {
         return false;
     for (const char *at = buf_text(&removal->drops); *at != '\0'; at++)
         count += *at == '\n';
-    buf_appendf(&removal->checks, "\n  CASE WHEN (SELECT COUNT(*) FROM (%s) d) > %zu\n       THEN 'print this script again, as the owner of the tables' END,", sql, count);
+    buf_appendf(&removal->checks,
+                "\n  CASE WHEN (SELECT COUNT(*) FROM (%s) d) > %zu\n       THEN 'print this script again, as the owner "
+                "of the tables' END,",
+                sql, count);
     return true;
 }
 
@@ -153,41 +174,52 @@ static void append_settings(const struct removal *removal, struct buf *sql) {
     app_privileges_append_grantee(plan->dialect, login != NULL ? login : "", &first);
     app_privileges_append_grantee(plan->dialect, forwarder != NULL ? forwarder : "", &second);
     const char *const values[] = {buf_text(&first), buf_text(&second), removal->drops_records ? "1" : "0"};
-    app_db_append_statement(plan->db,
-                            removal->is_mysql ? "SET @leasehold_login = $1, @leasehold_forwarder = $2, @leasehold_drops_records = $3;\n"
-                                              : "SET LOCAL leasehold.login = $1;\nSET LOCAL leasehold.forwarder = $2;\nSET LOCAL leasehold.drops_records = $3;\n",
-                            values, 3, sql);
+    app_db_append_statement(
+        plan->db,
+        removal->is_mysql ? "SET @leasehold_login = $1, @leasehold_forwarder = $2, @leasehold_drops_records = $3;\n"
+                          : "SET LOCAL leasehold.login = $1;\nSET LOCAL leasehold.forwarder = $2;\nSET LOCAL "
+                            "leasehold.drops_records = $3;\n",
+        values, 3, sql);
     buf_release(&first);
     buf_release(&second);
 }
 
 /* A script that is loaded into another database must not remove that one's set-up. */
 static bool add_place_check(struct removal *removal) {
-    const char *sql = removal->is_mysql ? "SELECT HEX(DATABASE())" : "SELECT encode(convert_to(current_database(), 'UTF8'), 'hex')";
+    const char *sql =
+        removal->is_mysql ? "SELECT HEX(DATABASE())" : "SELECT encode(convert_to(current_database(), 'UTF8'), 'hex')";
     struct buf name = BUF_INIT;
     bool is_ok = query(removal, sql, &(struct app_reader){step_list_rows, &name});
-    buf_appendf(&removal->checks, "\n  CASE WHEN (%s) <> '%s' THEN 'this script is for another database' END,", sql, buf_text(&name));
+    buf_appendf(&removal->checks, "\n  CASE WHEN (%s) <> '%s' THEN 'this script is for another database' END,", sql,
+                buf_text(&name));
     buf_release(&name);
     return is_ok;
 }
 
 static bool append_script(struct removal *removal, struct buf *sql) {
-    buf_appendf(sql, "-- Removes Leasehold from the database of %s, and %s the records of jobs and payments.\n"
-                     "-- Stop the application's jobs, workers and forwarder. Then run it as an administrator:\n--   %s\n\n",
-                setup_file_get(&removal->plan->file, "name"), removal->drops_records ? "DELETES" : "keeps", script_get_command(removal->plan));
+    buf_appendf(sql,
+                "-- Removes Leasehold from the database of %s, and %s the records of jobs and payments.\n"
+                "-- Stop the application's jobs, workers and forwarder. Then run it as an administrator:\n--   %s\n\n",
+                setup_file_get(&removal->plan->file, "name"), removal->drops_records ? "DELETES" : "keeps",
+                script_get_command(removal->plan));
     if (removal->is_mysql) {
         buf_append_text(sql, "SET NAMES utf8mb4;\nSET lock_wait_timeout = 3;\n");
         append_settings(removal, sql);
         buf_appendf(sql, "SET @leasehold_refusal = COALESCE(%s '');\n%s\n%s\n%s", buf_text(&removal->checks),
-                    cli_query("apply/removal_refuse_mysql"), buf_text(&removal->drops), cli_query("apply/removal_mysql"));
+                    cli_query("apply/removal_refuse_mysql"), buf_text(&removal->drops),
+                    cli_query("apply/removal_mysql"));
         return true;
     }
-    buf_append_text(sql, "BEGIN ISOLATION LEVEL READ COMMITTED;\nSET LOCAL lock_timeout = '3s';\nSET LOCAL client_min_messages = warning;\n");
-    if (!query(removal, "SELECT 'SET LOCAL search_path = ' || string_agg(quote_ident(s), ', ') FROM unnest(current_schemas(true)) s",
+    buf_append_text(sql, "BEGIN ISOLATION LEVEL READ COMMITTED;\nSET LOCAL lock_timeout = '3s';\nSET LOCAL "
+                         "client_min_messages = warning;\n");
+    if (!query(removal,
+               "SELECT 'SET LOCAL search_path = ' || string_agg(quote_ident(s), ', ') FROM "
+               "unnest(current_schemas(true)) s",
                &(struct app_reader){add_statement, sql}))
         return false;
     append_settings(removal, sql);
-    buf_appendf(sql, "SELECT set_config('leasehold.refusal', coalesce(%s ''), true) AS refusal;\n\n%sCOMMIT;\n", buf_text(&removal->checks), cli_query("apply/removal"));
+    buf_appendf(sql, "SELECT set_config('leasehold.refusal', coalesce(%s ''), true) AS refusal;\n\n%sCOMMIT;\n",
+                buf_text(&removal->checks), cli_query("apply/removal"));
     return true;
 }
 
@@ -201,9 +233,11 @@ static void add_retirement(void *commands, const struct app_row *row) {
 
 static bool append_commands(struct removal *removal, struct buf *commands) {
     const struct setup_file *file = &removal->plan->file;
-    const char *jobs = removal->is_mysql
-        ? "SELECT DISTINCT SUBSTRING_INDEX(run, '/', 2) FROM leasehold_job WHERE run NOT LIKE '%/~%' ORDER BY 1"
-        : "SELECT DISTINCT substring(run FROM '^[^/]*/?[^/]*') FROM leasehold_job WHERE run NOT LIKE '%/~%' ORDER BY 1";
+    const char *jobs =
+        removal->is_mysql
+            ? "SELECT DISTINCT SUBSTRING_INDEX(run, '/', 2) FROM leasehold_job WHERE run NOT LIKE '%/~%' ORDER BY 1"
+            : "SELECT DISTINCT substring(run FROM '^[^/]*/?[^/]*') FROM leasehold_job WHERE run NOT LIKE '%/~%' ORDER "
+              "BY 1";
     for (const struct setup_section *one = file->sections; one < file->sections + file->count; one++)
         if (setup_section_is_queue(one))
             buf_appendf(commands, "\n  leasectl kind set %s --outbox-of ''", one->name);
@@ -214,12 +248,15 @@ static bool append_commands(struct removal *removal, struct buf *commands) {
 static enum cli_exit print(struct removal *removal) {
     struct cli *cli = removal->plan->cli;
     struct buf sql = BUF_INIT, commands = BUF_INIT;
-    bool is_ok = (!removal->is_mysql || list_mysql_drops(removal)) && append_script(removal, &sql) && append_commands(removal, &commands);
+    bool is_ok = (!removal->is_mysql || list_mysql_drops(removal)) && append_script(removal, &sql) &&
+                 append_commands(removal, &commands);
     if (is_ok) {
         fputs(buf_text(&sql), cli->out);
         if (strcmp(count_dropped(removal), "0") != 0)
-            cli_note(cli, "warning: %s cancelled or dismissed transfers stay unpaid; 'leasectl transfer ls' names them", count_dropped(removal));
-        fprintf(cli->err, "After the script, tell the coordinator to expect nothing more of this application:%s\n", buf_text(&commands));
+            cli_note(cli, "warning: %s cancelled or dismissed transfers stay unpaid; 'leasectl transfer ls' names them",
+                     count_dropped(removal));
+        fprintf(cli->err, "After the script, tell the coordinator to expect nothing more of this application:%s\n",
+                buf_text(&commands));
     }
     buf_release(&sql);
     buf_release(&commands);

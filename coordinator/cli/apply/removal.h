@@ -4,7 +4,8 @@
 
 #include "coordinator/cli/apply/plan.h"
 
-/* Prints it, or refuses with CLI_NO while work is open. The plan's steps are the installed sections that the file lacks. */
+/* Prints it, or refuses with CLI_NO while work is open. The plan's steps are the installed sections that the file
+ * lacks. */
 enum cli_exit removal_print(struct plan *plan, bool drops_records);
 
 #endif

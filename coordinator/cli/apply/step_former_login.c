@@ -161,7 +161,8 @@ bool step_former_login_is_asked(const struct plan *plan, const struct step *step
 
 /* The history keeps the login, so that a later run can revoke. */
 static void offer_revocation(struct plan *plan, struct step *step, const struct revocation *revocation) {
-    step->has_warning = step_set(step, STEP_UNDECLARED, "it keeps its privileges. Once no program uses it, run: leasectl apply ");
+    step->has_warning =
+        step_set(step, STEP_UNDECLARED, "it keeps its privileges. Once no program uses it, run: leasectl apply ");
     text_append_shell_word(&step->detail, plan->file.path);
     buf_append_text(&step->detail, " --revoke ");
     text_append_shell_word(&step->detail, step->subject);

@@ -22,10 +22,12 @@ static void note_setting(void *context, const struct app_row *row) {
 
 static bool note_outdated_procedures(struct plan *plan, struct step *step) {
     struct buf names = BUF_INIT;
-    bool is_ok = step_query(plan, step, cli_query("apply/outdated_procedures_mysql"), NULL, &(struct app_reader){step_list_rows, &names});
+    bool is_ok = step_query(plan, step, cli_query("apply/outdated_procedures_mysql"), NULL,
+                            &(struct app_reader){step_list_rows, &names});
     step->has_warning = names.size > 0;
     if (step->has_warning)
-        buf_appendf(&step->detail, "%sthese outdated procedures can deadlock: %s. See 'leasectl explain procedures_outdated'",
+        buf_appendf(&step->detail,
+                    "%sthese outdated procedures can deadlock: %s. See 'leasectl explain procedures_outdated'",
                     step->detail.size > 0 ? "; " : "", buf_text(&names));
     buf_release(&names);
     return is_ok;
@@ -37,7 +39,8 @@ static bool look_at_outbox(struct plan *plan, struct step *step) {
     if (!outbox_script_is_installed(plan->db, &is_installed, &error))
         return step_fail_with(plan, step, &error);
     step_set(step, is_installed ? STEP_IN_PLACE : STEP_MISSING, "%s", is_installed ? "" : "the outbox and the gate");
-    if (plan->dialect == APP_MYSQL && !((is_installed || step_require_mysql_version(plan, step)) && note_outdated_procedures(plan, step)))
+    if (plan->dialect == APP_MYSQL &&
+        !((is_installed || step_require_mysql_version(plan, step)) && note_outdated_procedures(plan, step)))
         return false;
     return (outbox_db_check_settings(plan->db, &(struct app_reader){note_setting, step}, &error) ||
             step_fail_with(plan, step, &error)) &&

@@ -317,7 +317,7 @@ const struct cli_command command_dismiss = {
         (const struct argument_option[]){
             OPTIONS,
             {"doubts", 0, NULL, "confirm that a sealed period's amounts are right, so that it can be released"},
-            {"finding", 0, "CODE", "dismiss only this finding of a period, and keep its others listed"},
+            {"finding", 0, "CODE", "dismiss only this finding of a period, and not its others"},
             {"seen", 0, "TOKEN", "fail if more has changed since 'leasectl stuck' printed this token"},
             {0}},
     .words_most = 1,
@@ -328,9 +328,10 @@ const struct cli_command command_retire = {
     .name = "retire",
     .usage = "KIND/NAME --actor NAME --reason TEXT",
     .summary = "stop expecting a recurring run",
-    .help = "The run is no longer overdue, and its failure is dismissed. A later start that says how often it must\n"
-            "succeed is expected again. For a job, give KIND/JOB: its periods are no longer listed as owed, unless it\n"
-            "is called again. Needs write access to the kind's topic.\n",
+    .help =
+        "The run is no longer overdue, and its failure is dismissed. A later start that says how often it must\n"
+        "succeed is expected again. For a job, give KIND/JOB: its periods are no longer reported as owed, unless it\n"
+        "is called again. Needs write access to the kind's topic.\n",
     .examples = "$ leasectl retire settlement/nightly --actor ann --reason 'replaced by the hourly job'\n"
                 "  ends the alerts for a job that was removed\n",
     .options = (const struct argument_option[]){WORD_WHO("recorded in the journal"), WORD_WAIT, {0}},

@@ -82,11 +82,15 @@ static void keep_damage(void *context, const struct app_row *row) {
         return;
     const char *table = row->values[APP_DAMAGE_TABLE];
     struct buf cause = BUF_INIT;
-    buf_appendf(&cause, "%s: no run over the guard %s can start", row->values[APP_DAMAGE_FINDING], row->values[APP_DAMAGE_TYPE]);
-    add_problem(context, &(struct app_problem){
-        "guard", table != NULL ? table : row->values[APP_DAMAGE_TYPE], buf_text(&cause), "leasectl guard check",
-        .choices = {{"as the tables' owner, once the set-up file has the present names", "leasectl apply FILE --app-database URL"},
-                    {"without a set-up file, to see the repair", "leasectl guard check --app-database URL"}}});
+    buf_appendf(&cause, "%s: no run over the guard %s can start", row->values[APP_DAMAGE_FINDING],
+                row->values[APP_DAMAGE_TYPE]);
+    add_problem(
+        context,
+        &(struct app_problem){
+            "guard", table != NULL ? table : row->values[APP_DAMAGE_TYPE], buf_text(&cause), "leasectl guard check",
+            .choices = {{"as the tables' owner, once the set-up file has the present names",
+                         "leasectl apply FILE --app-database URL"},
+                        {"without a set-up file, to see the repair", "leasectl guard check --app-database URL"}}});
     buf_release(&cause);
 }
 

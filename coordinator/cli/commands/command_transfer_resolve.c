@@ -331,7 +331,7 @@ const struct cli_command command_transfer_resolve = {
         "--paid-elsewhere takes a refused, returned, held, withheld or cancelled transfer. Run it first, and pay only\n"
         "if it succeeds. Without it, a later release of the period can pay the payee again.\n"
         "\n"
-        "--returned takes a transfer whose money has come back. It is then listed until you retry it or pay it by\n"
+        "--returned takes a transfer whose money has come back. 'stuck' reports it until you retry it or pay it by\n"
         "other means. If the bank's reference ends with /payment-2, leave that out of TRANSFER, and add --payment 2.\n"
         "If a notice of a return has another id than the payment, ask the bank, and give --returned or --sent.\n"
         "\n"

@@ -5,7 +5,7 @@
 #include "coordinator/cli/outbox/outbox_db.h"
 
 static const struct argument_option options[] = {
-    {"move", 0, NULL, "it replaces the kind's other outboxes, which are held from now on"},
+    {"move", 0, NULL, "it replaces the kind's other outboxes, which are suspended from now on"},
     WORD_WHO("recorded in the journal"),
     {0},
 };

@@ -26,7 +26,7 @@ static const struct metric_row gauge_rows[GAUGES] = {
         {"lease_outbox_late_seconds", "How long the earliest unsent row has been due", METRIC_GAUGE, {"kind"}, 1000},
     [IN_PROGRESS] = {"lease_outbox_rows_in_progress", "Rows that were sent and have not ended", METRIC_GAUGE, {"kind"}},
     [REFUSED] = {"lease_outbox_rows_refused",
-                 "Refused rows; at least 1 if the kind has no topic or its outbox is held",
+                 "Refused rows; at least 1 if the kind has no topic or its outbox is suspended",
                  METRIC_GAUGE,
                  {"kind"}},
 };

@@ -123,10 +123,12 @@ static bool append_rate(const char *text, struct buf *json, struct error *error)
     bool is_per_minute = strcmp(unit, "/min") == 0;
     bool has_known_unit = is_per_minute || *unit == '\0' || strcmp(unit, "/s") == 0;
     if (unit == text || count < 0 || count > INT32_MAX || !has_known_unit)
-        return error_set(error, ERROR_REJECT, "usage",
-                         "--rate must be a whole number from 0 to %d with its unit, such as 25/s or 15/min, not '%.40s'",
-                         INT32_MAX, text);
-    buf_appendf(json, "%lld,\"rate_per_minute\":%lld", is_per_minute ? (count + 59) / 60 : count, is_per_minute ? count : 0);
+        return error_set(
+            error, ERROR_REJECT, "usage",
+            "--rate must be a whole number from 0 to %d with its unit, such as 25/s or 15/min, not '%.40s'", INT32_MAX,
+            text);
+    buf_appendf(json, "%lld,\"rate_per_minute\":%lld", is_per_minute ? (count + 59) / 60 : count,
+                is_per_minute ? count : 0);
     return true;
 }
 

@@ -86,7 +86,9 @@ def test_shards_with_numbered_batches__both_pay_and_get_a_notice(month, request,
     with other_application(month, request, tmp_path) as shard:
         assert shard.compute(month.job, "2026", SEALED) == "finished"
         (notice,) = notices()
-        month.place.ctl(*shlex.split(notice["choices"][0]["command"].replace("NAME", "ann").replace("TEXT", "shards"))[1:])
+        month.place.ctl(
+            *shlex.split(notice["choices"][0]["command"].replace("NAME", "ann").replace("TEXT", "shards"))[1:]
+        )
         assert shard.compute(month.job, "2027", SEALED) == "finished"
         assert notices() == listed(month, month.job) == []
 

@@ -293,8 +293,10 @@ def test_removal_and_a_new_set_up__pay_nothing_again(old, bank, client):
     payer.work("transfers", "no")
     assert pay("2026-06") == ("finished", "finished") and settle(old, "may") == "FINISHED"
     eventually(lambda: old.problems("transfer_refused") and len(old.app.keys()) == 1, 60)
-    assert f"a transfer is unpaid: {(refused := f'transfers/settlement/{job}/2026-06/closed')}" in removal().check(NO).err
-    old.ctl("cancel", refused, *WHO).check(YES)
+    assert (
+        f"a transfer is unpaid: {(refused := f'transfers/settlement/{job}/2026-06/closed')}" in removal().check(NO).err
+    )
+    old.ctl("dismiss", refused, *WHO).check(YES)
     eventually(lambda: not old.app.keys(), 60, "the stopped transfer leaves the outbox")
     payer.stop()
     forwarder.kill()
@@ -307,7 +309,9 @@ def test_removal_and_a_new_set_up__pay_nothing_again(old, bank, client):
     assert old.place.ctl_json("stuck", ok=(YES, NO)) == []
 
     old.serve(old.app)
-    old.ctl(*(old.app.url if word == "URL" else word for word in shlex.split(snippet("removal.md", "allow"))[1:])).check(YES)
+    old.ctl(
+        *(old.app.url if word == "URL" else word for word in shlex.split(snippet("removal.md", "allow"))[1:])
+    ).check(YES)
     old.forward()
     payer.work("transfers", "no")
     assert pay("2026-06") == ("already_finished", "already_finished") and pay("2026-07") == ("finished", "finished")

@@ -1,5 +1,7 @@
 """A release and its transfers after a restore of the application's database, and in a copy of it."""
 
+import subprocess
+
 import pytest
 
 from outboxes import SERVERS, app_on
@@ -103,3 +105,37 @@ def test_database_that_has_moved__releases_once_it_is_allowed(month, request, tm
             month.await_counts(sent=3)
             month.payer.stop()
         month.payer = request.getfixturevalue("payer")
+
+
+def test_interrupted_reconciliation__is_completed_by_its_repetition(month):
+    def is_paused():
+        return month.place.database.query("SELECT is_paused FROM lease.kinds WHERE kind = %s", [month.kind])[0][0]
+
+    month.earn(PAYEES)
+    month.bank.forgets = True
+    assert (month.compute(), month.release()) == ("finished", "finished")
+    dump = month.app.dump()
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=3)
+    eventually(lambda: not month.app.keys(), 60)
+    month.payer.stop()
+    month.app.forwarding.kill()
+    month.app.load(dump)
+
+    blocker = month.app.session()
+    blocker.query(f"SELECT * FROM {month.app.table_of(month.app.is_mysql)} FOR UPDATE")
+    words = ["outbox", "restored", month.kind, *WHO]
+    with subprocess.Popen(
+        [month.place.program("leasectl"), *words], env=month.place.environment(app_database=month.app.url)
+    ) as first:
+        try:
+            eventually(is_paused, 60, "the command has paused the kind")
+        finally:
+            first.kill()
+    blocker.commit()
+    month.ctl(*words).check(0)
+    assert not is_paused()
+    month.app.forwarder(month.place)
+    month.payer.work(month.kind, "no")
+    eventually(lambda: month.app.query("SELECT state FROM leasehold_transfer") == [("sent",)] * 3, 60)
+    assert month.received() == {payee: [amount] for payee, amount in PAYEES.items()}

@@ -19,12 +19,22 @@ def schema_of(shop):
     if shop.is_mysql:
         for login in shop.login, shop.owner_login:
             lines += sorted(shop.admin.query(f"SHOW GRANTS FOR {login}"))
-        lines += shop.admin.query("SELECT table_name FROM information_schema.tables WHERE LEFT(table_schema, 7) = 'lease_g' ORDER BY 1")
+        lines += shop.admin.query(
+            "SELECT table_name FROM information_schema.tables WHERE LEFT(table_schema, 7) = 'lease_g' ORDER BY 1"
+        )
     return lines
 
 
 def run_over_contract(place, shop, name):
-    place.ctl("run", f"settlement/{shop.name}-{name}", "--resource", "contract/1", "--", "/bin/true", app_database=shop.user.url)
+    place.ctl(
+        "run",
+        f"settlement/{shop.name}-{name}",
+        "--resource",
+        "contract/1",
+        "--",
+        "/bin/true",
+        app_database=shop.user.url,
+    )
 
 
 def test_removal__restores_the_schema_and_leaves_another_application_alone(request, folder, place, shop):
@@ -48,6 +58,7 @@ def test_removal__restores_the_schema_and_leaves_another_application_alone(reque
         assert schema_of(shop) == at_first
 
 
+@pytest.mark.default_for("postgresql")
 def test_removal__is_refused_by_the_command_and_by_an_earlier_script(place, shop):
     def assert_refused(cause, undo):
         assert cause in (done := removal(place, shop).check(NO)).err and done.out == ""
@@ -58,7 +69,9 @@ def test_removal__is_refused_by_the_command_and_by_an_earlier_script(place, shop
     shop.set_up(place)
     script = removal(place, shop).check(YES).out
     outbox = shop.admin.table_of(shop.is_mysql)
-    shop.owner.query("INSERT INTO leasehold_job (run, part, fence, commits, state) VALUES ('settlement/a/1', '', 0, 0, 'working')")
+    shop.owner.query(
+        "INSERT INTO leasehold_job (run, part, fence, commits, state) VALUES ('settlement/a/1', '', 0, 0, 'working')"
+    )
     assert_refused("a period is running", "DELETE FROM leasehold_job")
     shop.owner.query(
         "INSERT INTO leasehold_transfer (run, payee, state, amount, fence, key_number, sends, failures)"
@@ -79,10 +92,14 @@ def test_removal__is_refused_by_the_command_and_by_an_earlier_script(place, shop
 def test_removal__spares_the_applications_own_sql(place, shop):
     shop.set_up(place)
     if shop.is_mysql:
-        shop.admin.query("CREATE TRIGGER tidy AFTER DELETE ON document FOR EACH ROW CALL leasehold_enqueue('files', OLD.path, NULL, 0)")
+        shop.admin.query(
+            "CREATE TRIGGER tidy AFTER DELETE ON document FOR EACH ROW CALL leasehold_enqueue('files', OLD.path, NULL, 0)"
+        )
     else:
         shop.owner.query("CREATE VIEW queued AS SELECT * FROM lease_outbox.item")
         with pytest.raises(AssertionError, match="of yours depends"):
             shop.run_as_administrator(removal(place, shop).check(YES).out)
-        shop.owner.query("CREATE FUNCTION tidy() RETURNS void LANGUAGE sql AS $$ SELECT lease_outbox.enqueue('files', 'a') $$")
+        shop.owner.query(
+            "CREATE FUNCTION tidy() RETURNS void LANGUAGE sql AS $$ SELECT lease_outbox.enqueue('files', 'a') $$"
+        )
     assert "your own SQL calls Leasehold: tidy" in removal(place, shop).check(NO).err

@@ -50,7 +50,9 @@ def test_migration__is_reported_if_it_stops_starts_and_apply_repairs_it(place, s
     shop.owner.query("INSERT INTO share VALUES (1, 1, 50)")
     shop.edit("child = share", f"child = share\n{COLUMNS}")
     shop.set_up(place)
-    shop.owner.query("ALTER TABLE " + (statement.replace("ALTER rate TYPE", "MODIFY rate") if shop.is_mysql else statement))
+    shop.owner.query(
+        "ALTER TABLE " + (statement.replace("ALTER rate TYPE", "MODIFY rate") if shop.is_mysql else statement)
+    )
     start = Leasectl.of(place, app_database=shop.user.url)(*run_over_contract(shop, "/bin/true"))
     assert bool(damage(place, shop)) == (start.code != YES), start
 

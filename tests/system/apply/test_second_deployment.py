@@ -166,6 +166,7 @@ def test_former_login__keeps_its_privileges_only_while_it_is_connected(place, sh
     new.session().enqueue(shop.files, "b.png").commit()
 
 
+@pytest.mark.default_for("postgresql")
 def test_second_login__locks_nobody_out_until_the_advice_is_run(place, shop):
     shop.set_up(place)
     new = shop.add_login(f"new_{shop.tag}")
@@ -178,7 +179,9 @@ def test_second_login__locks_nobody_out_until_the_advice_is_run(place, shop):
     shop.user.ending.close()
     assert listed(place, shop) == []
 
-    (advice,) = (shlex.split(row["detail"].partition("run: leasectl")[2]) for row in rows if row["step"] == "former login")
+    (advice,) = (
+        shlex.split(row["detail"].partition("run: leasectl")[2]) for row in rows if row["step"] == "former login"
+    )
     ctl = Leasectl.of(place, app_database=shop.admin.url)
     eventually(lambda: "still connected" not in ctl(*advice).check(YES).err)
     with pytest.raises((psycopg2.Error, pymysql.Error), match="denied"):
@@ -222,7 +225,10 @@ def test_former_login__still_works_in_another_database(place, shop, other):
     for application in (shop, other):
         application.apply(place, by=application.admin).check(YES)
     shop.edit(shop.login, other.login)
-    assert states(shop.apply(place, "--revoke", shop.login, by=shop.admin).check(YES))["former login", shop.login] == "done"
+    assert (
+        states(shop.apply(place, "--revoke", shop.login, by=shop.admin).check(YES))["former login", shop.login]
+        == "done"
+    )
     other.apply(place, "--check", by=other.admin).check(YES)
 
 

@@ -70,7 +70,7 @@ this: BEGIN
                  OR EXISTS (SELECT 1 FROM (SELECT grantee, table_schema FROM information_schema.schema_privileges
                                            UNION SELECT grantee, table_schema FROM information_schema.table_privileges) g
                              GROUP BY grantee HAVING MAX('lease_gate' LIKE table_schema) AND NOT MAX(DATABASE() LIKE table_schema));
-  SELECT v_is_shared OR COUNT(*) > 0 INTO v_is_shared FROM lease_gate.home;
+  SELECT v_is_shared OR COUNT(*) > 0 INTO v_is_shared FROM lease_gate.home WHERE name <> '';
   SELECT v_is_shared OR COUNT(*) > 0 INTO v_is_shared FROM lease_guard.guard;
   IF NOT v_is_shared THEN
     DROP DATABASE IF EXISTS lease_guard;

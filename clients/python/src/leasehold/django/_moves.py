@@ -107,7 +107,12 @@ def _delete_unused(alias: str, storage: Any, keys: list[str]) -> list[str]:
 
     outbox = _files.outbox_of(alias)
     context = DeleterContext(
-        kind=outbox.kind, quarantine=Quarantine(Storages()), has_quarantine=False, in_use=users, begin=begin, aliases=None
+        kind=outbox.kind,
+        quarantine=Quarantine(Storages()),
+        has_quarantine=False,
+        in_use=users,
+        begin=begin,
+        aliases=None,
     )
     context.aliases = _surveys_of(alias).recent(context)
     with begin(), directly():
