@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 20
 """Frequent queries do not read the whole backlog."""
 
 import pathlib
@@ -59,6 +58,7 @@ def test_batch_claim__does_not_read_all_expired_items(lane):
     assert lane.value("SELECT count(*) FROM lease.leases WHERE holder = 'w'") == 2
 
 
+@pytest.mark.default
 @pytest.mark.parametrize("earlier_state", ["finished", "dead"])
 def test_dead_items__that_the_statistics_miss_are_not_compared_with_each_other(new_lane, earlier_state):
     lane = new_lane()
@@ -96,8 +96,8 @@ def test_counts__are_exact_up_to_a_limit_and_estimated_above(lane):
         " SELECT 'cleanup', i, 'finished', now() FROM generate_series(1, 130000) i"
     )
     counts = {row[0]: row for row in report(lane, "kinds", 10)}
-    assert (counts["delivery"][5], counts["settlement"][1], counts["delivery"][-1]) == (3000, 3000, None)
-    assert counts["cleanup"][-1] == "finished" and 117000 < counts["cleanup"][9] < 143000
+    assert (counts["delivery"][5], counts["settlement"][1], counts["delivery"][-2]) == (3000, 3000, None)
+    assert counts["cleanup"][-2] == "finished" and 117000 < counts["cleanup"][9] < 143000
 
 
 @pytest.mark.parametrize("table", ["lease_gate.resource", "lease_gate.effect"])

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 6
 """Rate, budget and brake with bundles; items that kill their workers; dead items. The model has single items."""
 
 import collections
@@ -48,7 +47,7 @@ ANSWERS = {
 }
 
 
-@pytest.mark.parametrize("answer", [pytest.param(name, marks=pytest.mark.slow) for name in ANSWERS])
+@pytest.mark.parametrize("answer", ANSWERS)
 @pytest.mark.parametrize("items", [1, 1000])
 def test_an_hours_outage__gets_fewer_calls_and_kills_nothing(lane, answer, items):
     configure(lane, bundle_max=1000, attempts_max=5 if answer == "later" else 25)
@@ -155,6 +154,13 @@ def test_rate__counts_the_items_of_bundles_across_workers(lane):
     lane.decide(bulk(names(100)), at=0)
     configure(lane, rate=25)
     assert [count(take(lane, 9, at)) for at in (0, 0, 0.99, 1, 1.5, 2)] == [25, 0, 0, 25, 0, 25]
+
+
+@pytest.mark.default
+def test_rate__can_be_below_one_a_second(lane):
+    lane.decide(bulk(names(9)), at=0)
+    configure(lane, rate=1, rate_per_minute=2)
+    assert [len(take(lane, 9, at)) for at in (0, 0, 1, 2, 59.9, 60, 61, 62)] == [1, 0, 1, 0, 0, 1, 1, 0]
 
 
 def test_rate__holds_between_two_lanes(new_lane):

@@ -1,4 +1,3 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 20
 """Who may do what: the coordinator calls functions and reads views, the reader reads views and calls what only looks, nobody else anything."""
 import secrets
 
@@ -7,6 +6,8 @@ import pytest
 
 from rules import BASE, Lane, claim, request, start
 
+pytestmark = pytest.mark.default
+
 TABLES = "SELECT c.oid::regclass::text FROM pg_class c WHERE c.relnamespace = 'lease'::regnamespace AND c.relkind IN ('r', 'p')"
 # lease.this_server, lease.lost_endings and lease.guard_run are parts of functions, and not for reading.
 VIEWS = ("SELECT c.oid::regclass::text FROM pg_class c WHERE c.relnamespace = 'lease'::regnamespace AND c.relkind = 'v' "
@@ -14,7 +15,8 @@ VIEWS = ("SELECT c.oid::regclass::text FROM pg_class c WHERE c.relnamespace = 'l
 ROLES = ("lease_coordinator", "lease_reader")
 LOOKS = {"shell_word", "who", "number_at", "stopping_findings", "side_damage", "open_results", "settable_columns", "figures_text",
          "choice", "run_choices", "unsettled_periods", "is_zone", "lacking_zone_text", "advice_text", "transfers_left", "jobs_without_release",
-         "finding_in", "without_finding", "remedy_of", "seen_token", "is_corrected"}
+         "finding_in", "without_finding", "remedy_of", "seen_token", "is_corrected",
+         "count_leases", "transfers_in", "awaits_last_transfer", "find_open_releases", "latest_periods", "latest_releases"}
 CALLABLE = LOOKS | {"apply", "reap", "housekeep", "check_server", "jump", "take_partition", "claim_offsets", "attempt_begin", "attempt_over", "take_back", "accept_topic", "relay_take",
             "report_leaderless", "note_fault", "relay_read", "relay_barrier", "relay_advance", "restate", "serve_line", "serve_edits", "serve_enqueued", "read_payload",
             "begin_recovery", "add_lost_records", "recovery_plan", "begin_rebuild", "anchor_rebuild", "continue_rebuild", "complete_rebuild",

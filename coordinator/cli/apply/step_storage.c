@@ -1,4 +1,5 @@
 /* The steps of `leasectl apply` for the outbox, and for the tables of jobs and transfers. */
+#include "coordinator/cli/apply/indexes.h"
 #include "coordinator/cli/apply/plan.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/guard/guard_sql.h"
@@ -19,12 +20,28 @@ static void note_setting(void *context, const struct app_row *row) {
     }
 }
 
+static bool note_outdated_procedures(struct plan *plan, struct step *step) {
+    struct buf names = BUF_INIT;
+    bool is_ok = step_query(plan, step, cli_query("apply/outdated_procedures_mysql"), NULL,
+                            &(struct app_reader){step_list_rows, &names});
+    step->has_warning = names.size > 0;
+    if (step->has_warning)
+        buf_appendf(&step->detail,
+                    "%sthese outdated procedures can deadlock: %s. See 'leasectl explain procedures_outdated'",
+                    step->detail.size > 0 ? "; " : "", buf_text(&names));
+    buf_release(&names);
+    return is_ok;
+}
+
 static bool look_at_outbox(struct plan *plan, struct step *step) {
     struct error error;
     bool is_installed = false;
     if (!outbox_script_is_installed(plan->db, &is_installed, &error))
         return step_fail_with(plan, step, &error);
     step_set(step, is_installed ? STEP_IN_PLACE : STEP_MISSING, "%s", is_installed ? "" : "the outbox and the gate");
+    if (plan->dialect == APP_MYSQL &&
+        !((is_installed || step_require_mysql_version(plan, step)) && note_outdated_procedures(plan, step)))
+        return false;
     return (outbox_db_check_settings(plan->db, &(struct app_reader){note_setting, step}, &error) ||
             step_fail_with(plan, step, &error)) &&
            step->state != STEP_FAILED;
@@ -138,6 +155,9 @@ static void write_tables(const struct plan *plan, struct buf *script) {
 static bool make_tables(struct plan *plan, struct step *step) {
     struct buf script = BUF_INIT;
     write_tables(plan, &script);
+    if (plan->dialect ==
+        APP_POSTGRESQL) /* On MySQL, a login that creates tables may lack the privilege to alter them. */
+        indexes_write(plan, &script);
     bool is_ok = step_run_script(plan, step, &script);
     buf_release(&script);
     return is_ok;
@@ -147,6 +167,7 @@ static bool print_tables(struct plan *plan, struct step *step, struct buf *sql) 
     struct buf script = BUF_INIT;
     (void)step;
     write_tables(plan, &script);
+    indexes_write(plan, &script);
     step_print_script(plan, &script, sql);
     buf_release(&script);
     return true;

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 600 TAKES 40
 """What every client does on a healthy system. test_conformance_faults.py has the rest of the suite."""
 
 import time

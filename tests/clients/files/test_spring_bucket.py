@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 30
 """The starter's S3Store before moto: a file comes back from the quarantine with the access that it had."""
 
 import contextlib

@@ -6,7 +6,7 @@ import itertools
 import time
 
 from accounts import Account
-from history import ANSWERS, COMMANDS, COMMIT_FAULTS, EARNINGS, ERRORS, HOLDS
+from history_events import ANSWERS, COMMANDS, COMMIT_FAULTS, EARNINGS, ERRORS, HOLDS
 from leasectl import YES
 from operators import ADOPTED_STOP, COMMAND_STOPS, RUN, Operator, in_parallel
 
@@ -171,6 +171,16 @@ class Search:
             ending.callback(setattr, self.deployment.bank, "before_answer", self.deployment.bank.before_answer)
             self.deployment.bank.before_answer = count_call
             self.work()
+
+    def purge(self):
+        """The kind's `keep` has passed for every transfer that has ended."""
+        if self.deployment.is_released:
+            return  # Release 0.7.0 forgets dropped transfers, which no upgrade can bring back.
+        before = self.operator.list_transfers()
+        self.deployment.waits.skip_keep()
+        after = self.operator.list_transfers()
+        for key, state in before.items():
+            self.accounts[key].check(after.get(key) == state, "A purge changes nothing", f"{state} is {after.get(key)}")
 
     def backup(self):
         self.dump = self.deployment.app.dump()

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 150
 """A Python job asks the server which tables its chunks use, and reports those that nothing protects or discards."""
 
 import contextlib
@@ -17,7 +16,7 @@ from planned_jobs import JUNE, MAY, Planned, since
 from royalties import CONTRACTS, execute, fill, royalty_shop
 from shops import Shop, mysql_shop
 
-Outcome, slow = leasehold.Outcome, pytest.mark.slow
+Outcome = leasehold.Outcome
 TABLES = [
     "CREATE TABLE exchange (factor int)",
     "CREATE VIEW factors AS SELECT factor FROM exchange",
@@ -29,7 +28,7 @@ TABLES = [
 
 @pytest.fixture(
     scope="module",
-    params=["postgresql", *(pytest.param(one, marks=slow) for one in ("coordinator", "mysql", "mariadb"))],
+    params=["postgresql", "coordinator", "mysql", "mariadb"],
 )
 def shop(request, place):
     with contextlib.ExitStack() as stopping:

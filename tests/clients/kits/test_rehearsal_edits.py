@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 150
 """The rehearsal's edits: jobs that pay at two rates after an edit, and correct ones that look alike."""
 
 import datetime
@@ -12,7 +11,7 @@ from rehearsed_tables import filled_shop
 from royalties import execute
 
 
-@pytest.fixture(scope="module", params=["sqlite", "postgresql"])
+@pytest.fixture(scope="module", params=["sqlite", "postgresql", "mysql", "mariadb"])
 def shop(request):
     yield from filled_shop(request)
 

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 600 TAKES 20
 """Who can approve a period on each client's page. These tests need no server and no browser."""
 
 import shutil

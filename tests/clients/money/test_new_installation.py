@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 1200 TAKES 120
 """Leasehold is installed anew, while the application's database keeps its fences, jobs and transfers."""
 
 import contextlib
@@ -13,6 +12,7 @@ from frameworks import client_of, leasehold
 from harness import Place
 from leasectl import NO, TEMPORARY, YES, Leasectl, small_topics
 from outboxes import SERVERS, app_on
+from pages import snippet
 from payers import TABLES, execute, payer_of
 from shops import mysql_shop, postgresql_shop
 from waiting import eventually
@@ -131,6 +131,7 @@ def test_half_done_period__is_named_and_paid_once(old, install, bank, client):
     assert old.app.query("SELECT count(*), count(DISTINCT payee) FROM royalty") == [(3, 3)]
 
 
+@pytest.mark.default_for("postgresql-driver")
 @pytest.mark.parametrize("client", ["driver", "java"])
 def test_transfers__are_held_until_adopted_and_nobody_is_paid_again(old, install, bank, client):
     def release(payer, period):
@@ -275,3 +276,45 @@ def test_two_applications__are_each_adopted_and_skip_no_write(install, request, 
             book_a_night(new, app)
         assert [len(app.query("SELECT * FROM fee")) for app in apps] == [3, 4 if first_night == "between" else 3]
         new.audit()
+
+
+@pytest.mark.parametrize("client", ["driver", "java"])
+def test_removal_and_a_new_set_up__pay_nothing_again(old, bank, client):
+    def pay(period):
+        computed = payer.compute(job, period, {"seal": ["payee", "amount"]})
+        return computed, payer.release("send", period, job, "transfers", "*")
+
+    def removal():
+        return old.ctl("apply", old.file, "--print-removal")
+
+    job, asked = f"royalties-{secrets.token_hex(3)}", []
+    bank.fate = lambda reference: asked.append(reference) or ("refused" if reference.endswith("06/closed") else "ok")
+    payer, forwarder = old.payer(client, bank), old.forward()
+    payer.work("transfers", "no")
+    assert pay("2026-06") == ("finished", "finished") and settle(old, "may") == "FINISHED"
+    eventually(lambda: old.problems("transfer_refused") and len(old.app.keys()) == 1, 60)
+    assert (
+        f"a transfer is unpaid: {(refused := f'transfers/settlement/{job}/2026-06/closed')}" in removal().check(NO).err
+    )
+    old.ctl("dismiss", refused, *WHO).check(YES)
+    eventually(lambda: not old.app.keys(), 60, "the stopped transfer leaves the outbox")
+    payer.stop()
+    forwarder.kill()
+    printed = removal().check(YES)
+    assert "1 cancelled or dismissed transfers stay unpaid" in printed.err
+    old.app.load(printed.out)
+    for command in printed.err.split("\n  leasectl ")[1:]:
+        old.place.ctl(*shlex.split(command))
+    old.place.database.query("UPDATE lease.outbox_source SET seen_at = seen_at - interval '1 hour'")
+    assert old.place.ctl_json("stuck", ok=(YES, NO)) == []
+
+    old.serve(old.app)
+    old.ctl(
+        *(old.app.url if word == "URL" else word for word in shlex.split(snippet("removal.md", "allow"))[1:])
+    ).check(YES)
+    old.forward()
+    payer.work("transfers", "no")
+    assert pay("2026-06") == ("already_finished", "already_finished") and pay("2026-07") == ("finished", "finished")
+    assert [settle(old, period) for period in ("may", "june")] == ["ALREADY_FINISHED", "FINISHED"]
+    eventually(lambda: len(bank.received(f"settlement/{job}/2026-07/")) == 3, 60)
+    assert len(asked) == len(set(asked)) == 6

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 600 TAKES 10
 """The code of money-stripe.md with Stripe's SDK, against stripe_server.py. The kit stands in for the coordinator."""
 
 import contextlib
@@ -62,6 +61,12 @@ def work(shop, times=1, page=None):
 def retry(shop):
     shop.payroll.kit.retry("transfers", ANN)
     return work(shop)
+
+
+def test_payment__takes_as_many_requests_as_the_page_says(shop):
+    release(shop)
+    assert work(shop) == "sent"
+    assert len(shop.stripe.requests) == 6, shop.stripe.requests
 
 
 def test_amounts__leave_in_minor_units(shop):

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,long TIMEOUT 1200 TAKES 300
 """The examples on a developer's machine: Kafka is absent or goes away, or the client is switched off."""
 
 import contextlib

@@ -1,4 +1,3 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 150
 """Python runs over guarded rows in the application's own database, and the gate there."""
 
 import asyncio
@@ -22,7 +21,7 @@ from waiting import eventually
 NUMBERS = itertools.count()
 
 
-@pytest.fixture(scope="module", params=["postgresql", "mariadb"])
+@pytest.fixture(scope="module", params=["postgresql", "mariadb", "mysql"])
 def shop(request, place):
     with shop_on(request.param, request) as shop:
         yield shop.guard(place)
@@ -85,6 +84,7 @@ def test_run__freezes_its_rows_and_finishes_unchanged(place, shop, stack, start,
     assert shop.paid(contract) == [70] and is_editable(shop, edit(contract))
 
 
+@pytest.mark.default_for("postgresql-django-before")
 @pytest.mark.parametrize("when", ["before", "between"])
 def test_revoked_run__commits_nothing_more_and_frees_its_lease(place, shop, stack, start, contract, name, when):
     with pytest.raises(leasehold.LeaseLost, match="revoked"), start(stack) as run:

@@ -1,4 +1,3 @@
-# ctest: LABEL clients TIMEOUT 600 TAKES 30
 """With each version of Kafka's client, the Java client logs few lines about a broker that refuses connections."""
 
 import re

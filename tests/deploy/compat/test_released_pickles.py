@@ -1,4 +1,3 @@
-# ctest: LABEL compat TIMEOUT 300
 """A task queue may hold a released client's pickles during an upgrade, and may give its workers the new client's."""
 
 import pytest

@@ -1,4 +1,3 @@
-# ctest: LABEL guard TIMEOUT 300 TAKES 25
 """The standalone guard in an application's database, loaded by a login without any special privilege."""
 
 import json
@@ -13,6 +12,7 @@ from label import EDITS, LEVELS, begin
 from standalone_pins import GUARD, TYPE, Pin, fixture_application, fixture_editor, fixture_lane, fixture_open_session  # noqa: F401
 
 
+@pytest.mark.default
 def test_pin__edit_and_pin_exclude_each_other_at_every_level(lane, editor):
     for level in LEVELS:
         for ids in (["1"], []):
@@ -29,6 +29,7 @@ def test_pin__edit_and_pin_exclude_each_other_at_every_level(lane, editor):
                 assert pin.call("close_pin") == pin.call("close_pin") == "unchanged", case
 
 
+@pytest.mark.default
 def test_pin__an_edit_after_the_expiry_decides_the_verdict(lane, editor):
     pin = Pin(lane)
     assert pin.take("1") == "intact"

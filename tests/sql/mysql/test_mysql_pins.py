@@ -1,4 +1,3 @@
-# ctest: LABEL mariadb TIMEOUT 180
 """What a pin freezes on MySQL and MariaDB, and each way in which it ends."""
 
 import datetime
@@ -52,6 +51,7 @@ def passing(shop):
     return [edit for edit in FROZEN + FROZEN_WITH_THE_TABLE + FREE if shop.sql.tries(edit)]
 
 
+@pytest.mark.default
 def test_pin__freezes_its_rows_and_their_relatives_until_it_is_closed(shop):
     pin = shop.pin().take([1])
     assert passing(shop) == FROZEN_WITH_THE_TABLE + FREE
@@ -84,7 +84,6 @@ def test_bulk_edit__skips_lookups_only_for_itself_and_only_without_pins(shop):
     assert (pin.open(), pin.rows([603])) == ("intact", "busy")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "setting",
     [
@@ -122,6 +121,7 @@ def test_rejection__names_resource_run_holder_and_latest_expiry(shop):
     assert len(message) == 128
 
 
+@pytest.mark.default
 def test_expiry__admits_edits_and_no_result_commits_after_one(shop):
     pin = shop.pin().take([1], ttl_ms=0)
     assert pin.verify(shop.sql) == "expired"

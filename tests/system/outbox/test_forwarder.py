@@ -1,4 +1,3 @@
-# ctest: LABEL kafka,slow TIMEOUT 1200 TAKES 120
 """leasectl outbox forward between each server and a coordinator."""
 
 import signal
