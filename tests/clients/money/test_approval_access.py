@@ -3,11 +3,15 @@
 import shutil
 from pathlib import Path
 
+import pytest
+
 from applications import python
 from django_example import copy_example
 from pages import snippet
 from processes import run
 from spring_builds import jars_of, kit, libraries, run_junit, starter
+
+pytestmark = pytest.mark.default
 
 SOURCES = Path(__file__).with_name("approval")
 LOGIN_IMPORTS = """beans.factory.annotation context.annotation core.annotation security.authentication security.config
