@@ -2,7 +2,6 @@
 import re
 
 import pytest
-
 import yaml
 
 from release import ROOT
