@@ -68,3 +68,9 @@ def test_modules_on_the_tests_path__have_different_names():
     modules = {path.resolve() for folder in folders for path in folder.glob("*.py")}
     counts = collections.Counter(module.name for module in modules)
     assert [name for name, count in counts.items() if count > 1] == ["conftest.py"]
+
+
+def test_lone_surrogate__reaches_the_report_of_a_worker(tmp_path):
+    (tmp_path / "test_a.py").write_text("import logging\ndef test_it(): logging.error(chr(0xD800)); assert False\n")
+    done = run_pytest(tmp_path, "-n", "1")
+    assert done.returncode == 1 and r"\ud800" in done.stdout, done.stdout

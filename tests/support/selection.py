@@ -80,3 +80,20 @@ def pytest_runtest_protocol(item, nextitem):
     yield
     if nextitem is None or nextitem.path != item.path:
         fcntl.flock(config.stash[MACHINE_LOCK], fcntl.LOCK_UN)
+
+
+def without_surrogates(value):
+    if isinstance(value, str):
+        return value.encode(errors="backslashreplace").decode()
+    if isinstance(value, dict):
+        return {key: without_surrogates(member) for key, member in value.items()}
+    if isinstance(value, list | tuple):
+        return type(value)(map(without_surrogates, value))
+    return value
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_report_to_serializable():
+    """Tests of invalid input log lone surrogates. A worker that tried to send one would end the whole run."""
+    outcome = yield
+    outcome.force_result(without_surrogates(outcome.get_result()))
