@@ -160,7 +160,7 @@ def test_malformed__names_reason_and_field(small_stage, mode):
 
 
 def test_stop__drains_and_another_coordinator_goes_on(small_stage):
-    assert small_stage.ask("settlement", "start", "run-1", {"holder": "a"})["outcome"] == "granted"
+    assert small_stage.ask("settlement", "start", "run-1", {"holder": "a", "ttl_ms": 600000})["outcome"] == "granted"
     assert small_stage.coordinator.stop(), "SIGTERM did not end the coordinator with code 0"
     origin = small_stage.events.place_of("settlement", "start", "run-1", {"holder": "b"})
     small_stage.place.coordinator().start()

@@ -131,7 +131,7 @@ def test_done_is_finished_for_good_and_stands_in_the_timeline(leasectl, stage, f
 
 def test_not_done_goes_to_the_next_claim(leasectl, stage, fences):
     assert answered(leasectl("resolve", "cleanup/f3", "--not-done", "--fence", fences["f3"], *BY, "-o", "json"), YES)["outcome"] == "released"
-    assert stage.ask("cleanup", "claim", "w1", {"credit_total": 1, "refresh": 1})["count"] == 1
+    assert stage.ask("cleanup", "claim", "w1", {"credit_total": 1, "refresh": 1, "ttl_ms": 600000})["count"] == 1
     grant = stage.grants.wait_for(lambda record: record.value["holder"] == "w1").value
     assert (grant["lease"], grant["attempt"], grant["payload"]["path"]) == ("f3", 1, "/a/f3") and grant["fence"] > fences["f3"]
     live = answered(leasectl("resolve", "cleanup/f3", "--done", "--fence", grant["fence"], *BY, "-o", "json"), NO)
