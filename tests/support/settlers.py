@@ -33,7 +33,7 @@ class Settler:
         if client == "python":
             command = [sys.executable, "-B", PROGRAMS / "settle.py", *words]
         elif client == "java":
-            command = ["env", f"DATABASE={self._jdbc_url()}", *JAVA, *JVM_QUICK, "-cp", self._classpath(), "Settle"]
+            command = ["env", f"DATABASE={self._jdbc_url()}", *JAVA, *JVM_QUICK, "-cp", self.classpath(), "Settle"]
             command += words
         else:
             command = self._script(*words)
@@ -66,7 +66,7 @@ class Settler:
             return jdbc_url(self.database.conninfo)
         return self.database.jdbc_url().replace("jdbc:mysql:", "jdbc:mariadb:", self.database.server.is_mariadb)
 
-    def _classpath(self):
+    def classpath(self):
         folder = Path(jars(name="spring"))
         drivers = [*folder.glob("mariadb-java-client-*.jar"), *folder.glob("mysql-connector-j-*.jar")]
         libraries = ":".join([str(java_library(self.tree)), dependencies(), *map(str, drivers)])

@@ -16,6 +16,7 @@ PINS_OF_RUN = "SELECT pg_advisory_lock(1279611222, hashtext(%s))"
 @pytest.fixture(scope="module")
 def settler(place, postgres):
     settler = Settler(place, database := postgres.create_database())
+    settler.classpath()  # Its first use compiles the client, which must not count against the wait for a grant.
     database.query(PAYOUT)
     settler.ctl("guard", "fence", "payout").check(YES)
     yield settler
