@@ -203,11 +203,24 @@ static bool make(struct plan *plan, struct step *step) {
     return is_ok;
 }
 
+/* MySQL shows another login's sessions only to an administrator, so the script looks for itself. */
+static void print_connection_check(struct plan *plan, const struct step *step, struct buf *sql) {
+    struct buf script = BUF_INIT;
+    app_db_append_statement(plan->db, strstr(cli_query("apply/refuse_connected_mysql"), "SET"),
+                            (const char *const[]){step->subject}, 1, &script);
+    mysql_script_end_statement(&script);
+    mysql_script_add_prepared(&script);
+    step_print_script(plan, &script, sql);
+    buf_release(&script);
+}
+
 static bool print(struct plan *plan, struct step *step, struct buf *sql) {
     struct revocation revocation;
     bool is_ok = prepare(plan, step, &revocation);
     buf_append_text(sql, "-- The next statements revoke what the file no longer gives to a login. Programs that still "
                          "use it will fail.\n");
+    if (plan->dialect == APP_MYSQL && revocation.kept_uses == 0)
+        print_connection_check(plan, step, sql);
     step_print_script(plan, &revocation.script, sql);
     release(&revocation);
     return is_ok;

@@ -14,7 +14,7 @@ SOURCES = ROOT / "clients/python/src"
 PACKAGES = "_link _db _attempt _frameworks _basis _job _money _files django testing"
 PARTS_OF_JOB = (
     "calendar transactions shutdown rules output store seal result sealing loop chunks spec checks period "
-    "call calendar_call inherited_calendar early_failures"
+    "call settled_mark calendar_call inherited_calendar early_failures"
 )
 
 

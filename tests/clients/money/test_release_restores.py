@@ -133,9 +133,11 @@ def test_interrupted_reconciliation__is_completed_by_its_repetition(month):
         finally:
             first.kill()
     blocker.commit()
-    month.ctl(*words).check(0)
+    (pause,) = month.problems("paused")
+    assert "resume" not in str(pause["choices"])
+    month.follow(pause, "restored")
     assert not is_paused()
     month.app.forwarder(month.place)
-    month.payer.work(month.kind, "no")
+    month.payer.work(month.kind, "yes")
     eventually(lambda: month.app.query("SELECT state FROM leasehold_transfer") == [("sent",)] * 3, 60)
     assert month.received() == {payee: [amount] for payee, amount in PAYEES.items()}

@@ -38,6 +38,8 @@ def run_over_contract(place, shop, name):
 
 
 def test_removal__restores_the_schema_and_leaves_another_application_alone(request, folder, place, shop):
+    if shop.is_mysql:
+        shop.admin.query(f"GRANT SELECT ON `{shop.admin.database.name}`.* TO {shop.login}")
     at_first = schema_of(shop)
     shop.set_up(place)
     with application_on(request.node.callspec.params["shop"], request, folder) as other:
@@ -81,6 +83,8 @@ def test_removal__is_refused_by_the_command_and_by_an_earlier_script(place, shop
     shop.user.session().enqueue(shop.transfers, "settlement/a/1/ann").commit()
     assert_refused("the outbox has work", f"DELETE FROM {outbox}")
     shop.user.session().enqueue(shop.files, "a.png", {"leasehold.purge": True}, 3600).commit()
+    if shop.is_mysql:  # The forwarder marks a waiting purge in this way.
+        shop.owner.query(f"UPDATE {outbox} SET serial = 0")
     assert_refused("a file is in quarantine", snippet("removal.md", "purge").replace("lease_outbox.item", outbox))
     assert shop.admin.keys("due_at < '2001-01-01'") == ["a.png"]
     shop.apply(place, "--check").check(YES)

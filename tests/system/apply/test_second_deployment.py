@@ -151,6 +151,10 @@ def test_former_login__keeps_its_privileges_only_while_it_is_connected(place, sh
     revoke = ("--revoke", shop.login)
     session = shop.user.session()
     assert "still connected" in shop.apply(place, *revoke, by=shop.admin).check(YES).err and listed(place, shop)
+    if shop.is_mysql:  # The owner sees no other login's sessions.
+        shop.apply(place, *revoke).check(PERMISSION)
+        with pytest.raises(AssertionError, match="still connected"):
+            shop.run_as_administrator(shop.script.read_text(encoding="utf-8"))
     session.enqueue(shop.files, "a.png").commit()
     shop.user.ending.close()
     step = {("former login", shop.login): "outdated"}

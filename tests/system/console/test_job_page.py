@@ -188,7 +188,7 @@ def test_pages__fit_can_be_read_and_break_no_word(browser, console):
 
 def test_job_page__has_every_day_and_follows_progress(browser, console, stage):
     browser.look()
-    browser.open(console.url(JOB))
+    browser.open(console.url(f"{JOB}&recent={len(NAMES)}"))
     cells = browser.run("return [...document.querySelectorAll('.days a title')].map(title => title.textContent)")
     assert [cell[:10] for cell in cells] == NAMES
     boxes = browser.run("return [...document.querySelectorAll('.days rect')].map(one => one.getBoundingClientRect())")

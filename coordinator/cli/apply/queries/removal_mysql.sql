@@ -11,7 +11,7 @@ this: BEGIN
       UNION SELECT grantee, table_schema, table_name, privilege_type FROM information_schema.table_privileges),
     login AS (
       SELECT grantee, HEX(grantee) IN (HEX(@leasehold_login), HEX(@leasehold_forwarder)) AS is_named,
-             SUM(db = DATABASE() AND object = '*') = 1 AS has_one_privilege,
+             MAX(db = DATABASE() AND privilege = 'CREATE ROUTINE') AS creates_routines,
              MAX(DATABASE() LIKE db) AND MIN(REPLACE(db, CHAR(92 USING ascii), '') IN (DATABASE(), 'lease_gate', 'lease_guard', 'performance_schema')) AS is_local
         FROM granted GROUP BY grantee)
     SELECT CONCAT('REVOKE ', GROUP_CONCAT(privilege), ' ON `', REPLACE(db, '`', '``'), '`.', object, ' FROM ', grantee)
@@ -22,7 +22,7 @@ this: BEGIN
         OR db = 'performance_schema' AND object = 'metadata_locks' AND is_named AND (is_local OR NOT v_is_shared)
         OR db = DATABASE() AND object REGEXP '^leasehold_(outbox|fate|forwarder|source)$'
         OR db = DATABASE() AND object REGEXP '^leasehold_(job|due|transfer|return)$' AND (is_named OR @leasehold_drops_records)
-        OR db = DATABASE() AND privilege = 'EXECUTE' AND is_named AND has_one_privilege
+        OR db = DATABASE() AND privilege = 'EXECUTE' AND is_named AND NOT creates_routines
            AND (SELECT COUNT(*) FROM information_schema.routines WHERE routine_schema = DATABASE()) = 1
      GROUP BY grantee, db, object;
   DECLARE CONTINUE HANDLER FOR 1049, 1146 SET v_type = NULL, v_table = NULL;   -- That part was never installed.

@@ -16,12 +16,12 @@ from .calendar import Calendar, Period, read_name
 from .call import Host, Outcome, PeriodCall
 from .checks import period_boundaries, period_names
 from .checks.late_changes import LateChangeCheck, holding_jobs, store_change
+from .settled_mark import SettledMark
 from .spec import JobSpec
 from .store import job_table, leftovers
 from .store.calendar_row import CalendarRow, terms_of
 from .store.job_row import PeriodState
 from .store.job_store import JobStore
-from .store.settled_mark import SettledMark
 from .transactions import Transactions
 
 REMINDER_S = 86400  # The calendar is reported this often, in case the coordinator has lost it.

@@ -166,7 +166,9 @@ class Outboxes:
 
     def _is_open(self, key: Key) -> bool:
         record = self._coordinator.records.get(key)
-        return record is not None and record.state in ("ready", "held", "dead") and record._code not in _DISMISSED
+        if record is None:
+            return False
+        return record.state in ("ready", "held") or (record.state == "dead" and record._code not in _DISMISSED)
 
     def _change(self, connection: sql.Connection, change: Change) -> None:
         carrier = self._carry(connection)

@@ -4,15 +4,15 @@ The mark is the `basis` of a calendar's row: when a call last found nothing owed
 what that answer depends on. `leasectl start-over` deletes it.
 """
 
-from ... import _backend
-from ..._db import sql
-from ..._link.kafka import log
-from ..calendar import Calendar
-from ..spec import JobSpec
-from ..transactions import Transactions
-from . import job_table, leftovers
-from .job_row import JobRow, PeriodState
-from .job_store import JobStore
+from .. import _backend
+from .._db import sql
+from .._link.kafka import log
+from .calendar import Calendar
+from .spec import JobSpec
+from .store import job_table, leftovers
+from .store.job_row import JobRow, PeriodState
+from .store.job_store import JobStore
+from .transactions import Transactions
 
 PERIODS_MIN = 13  # The rows of fewer periods are read as quickly as the mark.
 LASTS_S = 3600  # A record that was changed by hand is noticed after this long.
