@@ -19,11 +19,4 @@ LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
     FROM lease.pin p JOIN lease.admitted_edit e USING (fence) WHERE p.run = p_run ORDER BY e.at, e.type, e.id LIMIT 20
 $$;
 
--- The damage that keeps runs from starting, with the columns of `leasectl guard check`.
-CREATE OR REPLACE FUNCTION lease_guard.find_damage()
-RETURNS TABLE (type text, table_name text, code text, stops_starts boolean, finding text, remedy text)
-LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-  SELECT d.type, d.table_name, d.code, d.stops_starts, d.finding, d.remedy FROM lease.side_guard_damage d WHERE d.stops_starts
-$$;
-
-GRANT EXECUTE ON FUNCTION lease_guard.find_damage, lease_guard.find_open_results, lease_guard.find_late_edits TO PUBLIC;
+GRANT EXECUTE ON FUNCTION lease_guard.find_open_results, lease_guard.find_late_edits TO PUBLIC;

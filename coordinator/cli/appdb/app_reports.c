@@ -68,12 +68,7 @@ bool app_reports_find_damage(struct cli *cli, struct app_db *db, const struct ap
     bool has_pins = false;
     if (!app_reports_has_pins(db, &has_pins, error))
         return false;
-    if (!has_pins || app_db_query(db, "SELECT * FROM lease_guard.find_damage()", NULL, 0, reader, error))
-        return true;
-    if (!has_code(error, "42883"))
-        return false;
-    /* A guard that release 0.8.0 has installed needs no upgrade, and shows its damage only to its owner. */
-    if (app_db_query(db, "SELECT * FROM lease.guard_findings", NULL, 0, reader, error))
+    if (!has_pins || app_db_query(db, "SELECT * FROM lease.guard_findings", NULL, 0, reader, error))
         return true;
     if (has_code(error, "42501"))
         cli_note(cli, "to check the guard for damage too, connect as the tables' owner");

@@ -119,7 +119,7 @@ static enum cli_exit list_recorded(struct cli *cli, struct details *details, con
         code = app_db_fail(cli, &error);
     output_end(&list.output);
     if (code == CLI_YES && list.prefix.size == 0)
-        cli_note(cli, "the application's record has no such release or transfer; see 'leasectl transfer count'");
+        cli_note(cli, "the application's record has no such transfer or release; see 'leasectl transfer count'");
     else if (code == CLI_YES)
         cli_note(cli, "%s from the application's record%s",
                  knowledge == KNOWS_UNSENT ? "the sent transfers are"

@@ -14,6 +14,7 @@ CLIENTS, SERVERS = {"python", "java"}, {"postgresql", "mysql"}
 PLACES = {"J": CLIENTS, "T": CLIENTS, "P": SERVERS, "P2": CLIENTS | SERVERS, "I9": SERVERS | {"topic", "fileserver"}}
 PLACES |= {"O2": SERVERS, "O3": CLIENTS | SERVERS, "O4": SERVERS, "O6": CLIENTS}
 PLACES["O1"] = CLIENTS | {"mysql"}  # a function of PostgreSQL cannot commit
+PLACES["T12"] = {"coordinator"}  # Only the coordinator purges.
 
 
 @pytest.mark.parametrize("invariant", INVARIANTS)

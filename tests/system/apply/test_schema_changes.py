@@ -28,7 +28,9 @@ def run_over_contract(shop, *command):
 
 
 def damage(place, shop):
-    return place.ctl_json("stuck", "--problem", "guard", app_database=shop.user.url, ok=(YES, NO))
+    """PostgreSQL's guard shows its damage only to the tables' owner."""
+    login = shop.user if shop.is_mysql else shop.owner
+    return place.ctl_json("stuck", "--problem", "guard", app_database=login.url, ok=(YES, NO))
 
 
 def assert_rejected_during_a_run(place, shop, statement):
