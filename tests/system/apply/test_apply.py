@@ -171,7 +171,7 @@ def test_single_commands__give_a_file_that_changes_no_guard(place, shop):
         assert line in text.splitlines(), text
     shop.file.write_text(text, encoding="utf-8")
     changes = other_than_in_place(shop.apply(place, by=shop.admin).check(YES))
-    assert {step for step, _ in changes} - {"access"} == {"kind", "privileges"}
+    assert {step for step, _ in changes} - {"access"} == {"kind", "privileges", "tables"}  # The tables get indexes.
     assert ctl("apply", "--print-file").out == text
 
 

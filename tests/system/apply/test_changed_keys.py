@@ -126,8 +126,12 @@ class Deployment:
     def change_to(self, text):
         """The exit statuses of a check, the deployment and another check; whether it is reported; and the state."""
         self.shop.write(text)
-        before = self.apply("--check")
+        steps = self.shop.apply(self.place, "--plan", by=self.shop.admin)
+        revocations = [f"--revoke={login}" for login in re.findall(r"--revoke (\w+)", steps.err)]
+        before = self.apply("--check", *revocations[:1])
         status = self.compose_up() if self.project else self.apply()
+        for revocation in revocations:
+            assert self.apply(revocation) == YES
         problems = self.place.ctl_json("stuck", "--problem", "setup_differs", "-n", "1000", ok=(YES, NO))
         is_listed = self.shop.name in [problem["subject"] for problem in problems]
         return before, status, self.apply("--check"), is_listed, self.observe()
