@@ -90,14 +90,12 @@ BEGIN
 END
 $$;
 
--- A period's name without its date, such as acme- for acme-2026-06. NULL unless the name unmistakably has a date: 481 and 2026 may
--- be the numbers of batches.
+-- A period's name without its date, such as acme- for acme-2026-06. NULL unless its digits are a date: 481 and 2026 may be the
+-- numbers of batches, and may and june the names of tenants.
 CREATE OR REPLACE FUNCTION lease.series_of(p_period text) RETURNS text
 LANGUAGE sql IMMUTABLE AS $$
   SELECT nullif(regexp_replace(p_period,
-    '(?<!\d)20\d\d(([-./_]|[-./_]?[WQH])\d\d?([-./_]\d\d?)?|(0[1-9]|1[0-2])([0-3]\d)?)(?!\d)'
-    '|(20\d\d\uB144 ?)?\d\d?\uC6D4'   -- a year and a month in Korean
-    '|(20\d\d-)?\m(january|february|march|april|may|june|july|august|september|october|november|december)\M(-20\d\d)?', '', 'i'), p_period)
+    '(?<!\d)20\d\d(([-./]|[-./]?[WQH])\d\d?([-./]\d\d?)?|(0[1-9]|1[0-2])([0-3]\d)?)(?!\d)', ''), p_period)
 $$;
 
 -- A job's name belongs to the databases that have attempted its periods, until it is retired. Returns the latest of them if the

@@ -76,25 +76,27 @@ def test_tenants_whose_periods_have_other_names__share_a_job(month, request, tmp
         assert tenant.compute(month.job, "shop2-2026-06", SEALED) == "finished"
 
 
-def test_shards_with_numbered_batches__both_pay_and_get_a_notice(month, request, tmp_path):
+@pytest.mark.default_for("postgresql-django-numbers")
+@pytest.mark.parametrize("periods", [("2025", "2026", "2027"), ("may", "june", "july")], ids=["numbers", "words"])
+def test_shards_with_undated_periods__both_pay_and_get_a_notice(month, request, tmp_path, periods):
     def notices():
         rows = month.place.ctl_json("stuck", "--problem", "name_shared", "-n", "1000")
         return [row for row in rows if row["subject"] == f"settlement/{month.job}"]
 
     month.earn({"ann": "10"})
-    assert month.payer.compute(month.job, "2025", SEALED) == "finished"
+    assert month.payer.compute(month.job, periods[0], SEALED) == "finished"
     with other_application(month, request, tmp_path) as shard:
-        assert shard.compute(month.job, "2026", SEALED) == "finished"
+        assert shard.compute(month.job, periods[1], SEALED) == "finished"
         (notice,) = notices()
         month.place.ctl(
             *shlex.split(notice["choices"][0]["command"].replace("NAME", "ann").replace("TEXT", "shards"))[1:]
         )
-        assert shard.compute(month.job, "2027", SEALED) == "finished"
+        assert shard.compute(month.job, periods[2], SEALED) == "finished"
         assert notices() == listed(month, month.job) == []
 
 
 def test_series__is_known_only_of_a_name_with_a_date(place):
-    dated = ["2026-06", "2026-06-30", "202606", "20260630", "2026-W07", "2026Q1", "may", "June-2026", "2026년 6월"]
-    undated = ["481", "2026", "12026061", "202613", "batch-2031", "2026-481", "mayor"]
+    dated = ["2026-06", "2026-06-30", "202606", "20260630", "2026-W07", "2026Q1"]
+    undated = ["481", "2026", "12026061", "202613", "batch-2031", "2026-481", "may", "2026_06", "2026년 6월"]
     expected = dict.fromkeys(dated, "") | dict.fromkeys(undated) | {"shop1-2026-06": "shop1-"}
     assert {name: place.database.query("SELECT lease.series_of(%s)", [name])[0][0] for name in expected} == expected
