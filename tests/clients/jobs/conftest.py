@@ -3,13 +3,9 @@
 import pytest
 
 from frameworks import client_of, stack_of
-from royalties import royalty_shop
+from royalties import royalty_shop_fixture
 
-
-@pytest.fixture(scope="module", params=["postgresql", "any_mysql"])
-def shop(request, place):
-    with royalty_shop(request.param, request, place) as shop:
-        yield shop
+shop = royalty_shop_fixture("postgresql", "any_mysql")
 
 
 @pytest.fixture(scope="module")

@@ -12,16 +12,12 @@ from mysql import MARIADB, MYSQL
 from mysql_fixtures import catch_up, follow, running_server
 from postgresql_pair import PostgresqlPair
 from proxy import Proxy
-from royalties import CONTRACTS, TABLES, Royalties, execute, fill, java_sources, royalty_shop
+from royalties import CONTRACTS, TABLES, Royalties, execute, fill, java_sources, royalty_shop, royalty_shop_fixture
 from shops import mysql_shop
 from spring_builds import kit, libraries, run_junit, starter
 from waiting import eventually
 
-
-@pytest.fixture(scope="module", params=["postgresql", "mariadb", "mysql"])
-def shop(request, place):
-    with royalty_shop(request.param, request, place) as shop:
-        yield shop
+shop = royalty_shop_fixture("postgresql", "mariadb", "mysql")
 
 
 @pytest.fixture

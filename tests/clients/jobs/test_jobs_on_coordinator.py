@@ -4,16 +4,13 @@ import pytest
 
 import spring_job_runner
 from frameworks import stack_of
-from royalties import royalty_shop
+from royalties import royalty_shop_fixture
 from test_python_job import *  # noqa: F403
 
 pytestmark = pytest.mark.repeats
 
 
-@pytest.fixture(scope="module")
-def shop(request, place):
-    with royalty_shop("coordinator", request, place) as shop:
-        yield shop
+shop = royalty_shop_fixture("coordinator")
 
 
 @pytest.fixture

@@ -14,7 +14,7 @@ from frameworks import client_of, django, leasehold, sqlalchemy, stack_of
 from pages import snippets
 from processes import run as run_program
 from royalties import execute
-from shops import pay, shop_on
+from shops import pay, plain_shop_fixture
 
 NAMES, COMMANDS = 4, 250
 
@@ -25,10 +25,7 @@ def kit():
         yield kit
 
 
-@pytest.fixture(scope="module", params=["postgresql", "mariadb", "sqlite"])
-def shop(request):
-    with shop_on(request.param, request) as shop:
-        yield shop
+shop = plain_shop_fixture("postgresql", "mariadb", "sqlite")
 
 
 @pytest.fixture(params=["django", "sqlalchemy", "driver", "django-in-test", "sqlalchemy-in-test", "driver-in-test"])

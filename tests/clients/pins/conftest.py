@@ -3,13 +3,9 @@
 import pytest
 
 from frameworks import client_of
-from shops import shop_on
+from shops import guarded_shop_fixture
 
-
-@pytest.fixture(scope="module", params=["postgresql", "mariadb", "mysql"])
-def shop(request, place):
-    with shop_on(request.param, request) as shop:
-        yield shop.guard(place)
+shop = guarded_shop_fixture("postgresql", "mariadb", "mysql")
 
 
 @pytest.fixture(scope="module")

@@ -9,7 +9,7 @@ import pytest
 from async_stacks import STACKS, Stack
 from frameworks import client_of, leasehold, sqlalchemy
 from services import result_of, state_of
-from shops import edit, pay, shop_on
+from shops import edit, pay, plain_shop_fixture
 
 on_each = pytest.mark.parametrize("stack", STACKS)
 
@@ -30,10 +30,7 @@ async def until(condition):
             await asyncio.sleep(0.02)
 
 
-@pytest.fixture(scope="module")
-def shop(request):
-    with shop_on("coordinator", request) as shop:
-        yield shop
+shop = plain_shop_fixture("coordinator")
 
 
 @pytest.fixture(scope="module")

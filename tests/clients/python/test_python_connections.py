@@ -21,7 +21,7 @@ from mysql_guard import run_client
 from pgbouncer import pgbouncer
 from postgres import Database
 from services import result_of, state_of, wait_for_state
-from shops import edit, pay, postgresql_shop, shop_on
+from shops import edit, guarded_shop_fixture, pay, postgresql_shop
 from waiting import eventually
 
 RATES = "SELECT id, rate FROM contract"
@@ -34,10 +34,7 @@ def on(server):
     return pytest.mark.parametrize("shop", [server], indirect=True)
 
 
-@pytest.fixture(scope="module", params=SERVERS)
-def shop(request, place):
-    with shop_on(request.param, request) as shop:
-        yield shop.guard(place)
+shop = guarded_shop_fixture(*SERVERS)
 
 
 @pytest.fixture(scope="module")

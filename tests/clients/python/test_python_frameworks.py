@@ -10,14 +10,10 @@ from applications import python
 from frameworks import client_of, leasehold, stack_of
 from processes import run as run_program
 from services import state_of, wait_for_state
-from shops import edit, pay, shop_on
+from shops import edit, pay, plain_shop_fixture
 from waiting import eventually
 
-
-@pytest.fixture(scope="module")
-def shop(request):
-    with shop_on("coordinator", request) as shop:
-        yield shop
+shop = plain_shop_fixture("coordinator")
 
 
 @pytest.fixture(scope="module")

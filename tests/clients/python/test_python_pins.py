@@ -15,16 +15,13 @@ from frameworks import client_of, leasehold, stack_of
 from pinned_rows import SHORT_S, is_editable
 from races import pin_outcomes
 from services import result_of, state_of
-from shops import edit, pay, run_on, shop_on
+from shops import edit, guarded_shop_fixture, pay, run_on, shop_on
 from waiting import eventually
 
 NUMBERS = itertools.count()
 
 
-@pytest.fixture(scope="module", params=["postgresql", "mariadb", "mysql"])
-def shop(request, place):
-    with shop_on(request.param, request) as shop:
-        yield shop.guard(place)
+shop = guarded_shop_fixture("postgresql", "mariadb", "mysql")
 
 
 @pytest.fixture(scope="module")

@@ -11,7 +11,7 @@ from frameworks import Contract, client_of, django, leasehold, sqlalchemy, stack
 from postgres import Database, Postgres
 from processes import run as run_program
 from services import result_of, state_of
-from shops import edit, pay, postgresql_shop, shop_on
+from shops import edit, pay, plain_shop_fixture, postgresql_shop
 from waiting import eventually
 
 SERVERS = ["postgresql", "mariadb", "sqlite"]
@@ -31,10 +31,7 @@ def client(place):
         yield client
 
 
-@pytest.fixture(scope="module", params=SERVERS)
-def shop(request):
-    with shop_on(request.param, request) as shop:
-        yield shop
+shop = plain_shop_fixture(*SERVERS)
 
 
 @pytest.fixture(params=["django", "sqlalchemy", "driver"])

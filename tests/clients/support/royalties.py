@@ -2,6 +2,8 @@
 
 import contextlib
 
+import pytest
+
 from frameworks import leasehold, sqlalchemy
 from shops import shop_on
 from spring_builds import CLIENTS, migrate
@@ -18,6 +20,17 @@ TABLES = [
 def royalty_shop(server, request, place):
     with shop_on(server, request) as shop:
         yield fill(shop, place, CONTRACTS)
+
+
+def royalty_shop_fixture(*servers):
+    """Returns a fixture with one filled shop for a file's tests, on each of the servers in turn."""
+
+    @pytest.fixture(scope="module", params=servers if len(servers) > 1 else None)
+    def filled_shop(request, place):
+        with royalty_shop(getattr(request, "param", servers[0]), request, place) as shop:
+            yield shop
+
+    return filled_shop
 
 
 def fill(shop, place, contracts):

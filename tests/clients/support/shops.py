@@ -5,6 +5,7 @@ import itertools
 import sqlite3
 
 import psycopg2.extensions
+import pytest
 
 from java_client import jdbc_url
 from spring_builds import mysql_jdbc_url
@@ -124,3 +125,25 @@ def shop_on(server, request):
             yield (postgresql_shop if server == "postgresql" else mysql_shop)(database).create()
         finally:
             database.drop()
+
+
+def plain_shop_fixture(*servers):
+    """Returns a fixture with one shop for a file's tests, on each of the servers in turn."""
+
+    @pytest.fixture(scope="module", params=servers if len(servers) > 1 else None)
+    def plain_shop(request):
+        with shop_on(getattr(request, "param", servers[0]), request) as shop:
+            yield shop
+
+    return plain_shop
+
+
+def guarded_shop_fixture(*servers):
+    """As plain_shop_fixture, with a guard on the contracts."""
+
+    @pytest.fixture(scope="module", params=servers)
+    def guarded_shop(request, place):
+        with shop_on(request.param, request) as shop:
+            yield shop.guard(place)
+
+    return guarded_shop

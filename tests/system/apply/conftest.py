@@ -14,6 +14,6 @@ def place(request, kafka, build):
 
 
 @pytest.fixture(params=SERVERS)
-def shop(request, folder):
-    with application_on(request.param, request, folder) as shop:
-        yield shop
+def application(request, folder):
+    with application_on(request.param, request, folder) as application:
+        yield application

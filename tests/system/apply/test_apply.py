@@ -16,161 +16,184 @@ def kind_of(place, name):
     return next((row for row in place.ctl_json("kind", "ls") if row["kind"] == name), None)
 
 
-def guarded(place, shop):
-    rows = place.ctl_json("guard", "ls", app_database=shop.admin.url)
+def guarded(place, application):
+    rows = place.ctl_json("guard", "ls", app_database=application.admin.url)
     return {row["table"].split(".")[-1] for row in rows if row["protected"]}
 
 
-def test_first_run__needs_at_most_one_script_and_the_second_changes_nothing(place, shop):
-    assert set(other_than_in_place(shop.apply(place, "--plan").check(YES)).values()) == {"missing"}
-    shop.apply(place, "--check").check(NO)
-    assert kind_of(place, shop.files) is None
+def test_first_run__needs_at_most_one_script_and_the_second_changes_nothing(place, application):
+    assert set(other_than_in_place(application.apply(place, "--plan").check(YES)).values()) == {"missing"}
+    application.apply(place, "--check").check(NO)
+    assert kind_of(place, application.files) is None
 
-    shop.set_up(place)
-    assert guarded(place, shop) == {"contract", "share"}
-    place.ctl("guard", "check", app_database=shop.admin.url)
-    transfers, files = kind_of(place, shop.transfers), kind_of(place, shop.files)
+    application.set_up(place)
+    assert guarded(place, application) == {"contract", "share"}
+    place.ctl("guard", "check", app_database=application.admin.url)
+    transfers, files = kind_of(place, application.transfers), kind_of(place, application.files)
     assert (transfers["rate"], transfers["keep_final_ms"], transfers["brake_after"]) == (25, 400 * 86400_000, 10)
     assert (files["attempts_max"], files["budget"], files["bundle_max"]) == (25, 100_000, 100)
 
-    writer = shop.user.session()
+    writer = application.user.session()
     writer.query("UPDATE contract SET memo = 'open'")
     writer.query("INSERT INTO share VALUES (1, 1, 50)")
-    writer.enqueue(shop.files, "a.png", delay=3600)
-    for login in (shop.owner, shop.admin):
-        again = shop.apply(place, by=login).check(YES)
+    writer.enqueue(application.files, "a.png", delay=3600)
+    for login in (application.owner, application.admin):
+        again = application.apply(place, by=login).check(YES)
         assert other_than_in_place(again) == {} and "nothing was changed" in again.err
-    shop.apply(place, "--check", by=shop.user).check(YES)
-    assert Leasectl.of(place, app_database=shop.owner.url)("apply", shop.file, "--print-sql").check(YES).out == ""
+    application.apply(place, "--check", by=application.user).check(YES)
+    assert (
+        Leasectl.of(place, app_database=application.owner.url)("apply", application.file, "--print-sql").check(YES).out
+        == ""
+    )
 
 
-def test_restricted_login__gets_everything_that_it_lacks_in_one_script(place, shop):
-    shop.edit("[files", "[fenced statement]\n\n[files")
-    done = shop.apply(place, by=shop.user).check(PERMISSION)
-    assert str(shop.script) in done.err
+def test_restricted_login__gets_everything_that_it_lacks_in_one_script(place, application):
+    application.edit("[files", "[fenced statement]\n\n[files")
+    done = application.apply(place, by=application.user).check(PERMISSION)
+    assert str(application.script) in done.err
     left = {step for (step, _), state in states(done).items() if state == "left"}
     assert left - {"access"} == {"guard", "fenced table", "open tables", "outbox", "tables", "privileges"}
     for _ in range(2):
-        shop.run_as_administrator(shop.script.read_text(encoding="utf-8"))
-    assert set(other_than_in_place(shop.apply(place, "--check", by=shop.user).check(YES)).values()) <= {"unseen"}
-    assert other_than_in_place(shop.apply(place, by=shop.admin).check(YES)) == {}
-    if not shop.is_mysql:
+        application.run_as_administrator(application.script.read_text(encoding="utf-8"))
+    assert set(other_than_in_place(application.apply(place, "--check", by=application.user).check(YES)).values()) <= {
+        "unseen"
+    }
+    assert other_than_in_place(application.apply(place, by=application.admin).check(YES)) == {}
+    if not application.is_mysql:
         owners = "SELECT DISTINCT nspowner::regrole::text FROM pg_namespace WHERE nspname LIKE 'lease%'"
-        assert shop.admin.query(owners) == [(shop.owner_login,)]
+        assert application.admin.query(owners) == [(application.owner_login,)]
 
 
-def test_administrator__does_it_all_from_several_hosts_at_once(place, shop):
+def test_administrator__does_it_all_from_several_hosts_at_once(place, application):
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        runs = list(pool.map(lambda _: shop.apply(place, by=shop.admin).check(YES), range(3)))
+        runs = list(pool.map(lambda _: application.apply(place, by=application.admin).check(YES), range(3)))
     assert sorted("done" in states(run).values() for run in runs) == [False, False, True]
-    assert guarded(place, shop) == {"contract", "share"}
+    assert guarded(place, application) == {"contract", "share"}
 
 
-def test_mistakes__are_all_named_with_their_lines_before_any_change(place, shop):
-    shop.edit("child = share", "child = shares")
-    shop.edit("[files", "[fenced nowhere]\n[kind nothing]\n[files")
-    done = shop.apply(place, by=shop.admin).check(DATA)
+def test_mistakes__are_all_named_with_their_lines_before_any_change(place, application):
+    application.edit("child = share", "child = shares")
+    application.edit("[files", "[fenced nowhere]\n[kind nothing]\n[files")
+    done = application.apply(place, by=application.admin).check(DATA)
     for mistake in (":5: guard contract", "shares", ":12: fenced table nowhere", ":13: kind nothing"):
         assert mistake in done.err
-    assert "nothing was changed" in done.err and kind_of(place, shop.transfers) is None
+    assert "nothing was changed" in done.err and kind_of(place, application.transfers) is None
 
 
-def test_misspelled_login__is_not_created(place, shop):
-    shop.edit(shop.login, "app_typo")
-    assert "no login app_typo" in shop.apply(place, by=shop.admin).check(DATA).err
+def test_misspelled_login__is_not_created(place, application):
+    application.edit(application.login, "app_typo")
+    assert "no login app_typo" in application.apply(place, by=application.admin).check(DATA).err
 
 
 @pytest.mark.default_for("postgresql")
-def test_operators_decisions__stay_and_nothing_is_narrowed(place, shop):
-    shop.edit("[files", "[fenced statement]\n[files")
-    shop.apply(place, by=shop.admin).check(YES)
-    place.ctl("pause", shop.transfers, *WHO)
-    place.ctl("kind", "set", shop.files, "--budget", "5")
+def test_operators_decisions__stay_and_nothing_is_narrowed(place, application):
+    application.edit("[files", "[fenced statement]\n[files")
+    application.apply(place, by=application.admin).check(YES)
+    place.ctl("pause", application.transfers, *WHO)
+    place.ctl("kind", "set", application.files, "--budget", "5")
 
-    shop.write(
+    application.write(
         "[application]\nname = {name}\n[guard contract]\ncolumns = rate\n[transfers transfers-{tag}]\nkeep = 9d\n"
     )
-    assert other_than_in_place(shop.apply(place, by=shop.admin).check(NO)) == {
-        ("kind", shop.transfers): "differs",
+    assert other_than_in_place(application.apply(place, by=application.admin).check(NO)) == {
+        ("kind", application.transfers): "differs",
         ("guard", "contract"): "differs",
         ("section", "fenced statement"): "undeclared",
-        ("section", f"files {shop.files}"): "undeclared",
+        ("section", f"files {application.files}"): "undeclared",
     }
-    shop.write("[application]\nname = {name}\n[guard contract]\nleave_open = share\n[files files-{tag}]\n")
-    assert states(shop.apply(place, by=shop.admin).check(NO))["open tables", "contract"] == "differs"
+    application.write("[application]\nname = {name}\n[guard contract]\nleave_open = share\n[files files-{tag}]\n")
+    assert states(application.apply(place, by=application.admin).check(NO))["open tables", "contract"] == "differs"
 
-    assert guarded(place, shop) == {"contract", "share", "statement"}
-    transfers = kind_of(place, shop.transfers)
+    assert guarded(place, application) == {"contract", "share", "statement"}
+    transfers = kind_of(place, application.transfers)
     assert (transfers["is_paused"], transfers["keep_final_ms"]) == (True, 400 * 86400_000)
-    assert kind_of(place, shop.files)["budget"] == 5
+    assert kind_of(place, application.files)["budget"] == 5
 
 
-def test_changed_file__widens_the_guard_between_runs_and_sets_the_kind(place, shop):
-    shop.apply(place, by=shop.admin).check(YES)
-    shop.edit("child = share\nleave_open = payout, bonus", "child = share, bonus\nleave_open = payout")
-    shop.edit("25/s", "50")
-    changes = {("kind", shop.transfers): "outdated", ("guard", "contract"): "outdated"}
-    assert other_than_in_place(shop.apply(place, "--check", by=shop.admin).check(NO)) == changes
+def test_changed_file__widens_the_guard_between_runs_and_sets_the_kind(place, application):
+    application.apply(place, by=application.admin).check(YES)
+    application.edit("child = share\nleave_open = payout, bonus", "child = share, bonus\nleave_open = payout")
+    application.edit("25/s", "50")
+    changes = {("kind", application.transfers): "outdated", ("guard", "contract"): "outdated"}
+    assert other_than_in_place(application.apply(place, "--check", by=application.admin).check(NO)) == changes
 
-    ctl = Leasectl.of(place, app_database=shop.admin.url)
-    during = ctl("run", f"settlement/{shop.name}", "--resource", "contract/1", "--", ctl.program, "apply", shop.file)
-    assert during.code != YES and guarded(place, shop) == {"contract", "share"}, during
-
-    shop.apply(place, by=shop.admin).check(YES)
-    assert guarded(place, shop) == {"contract", "share", "bonus"} and kind_of(place, shop.transfers)["rate"] == 50
-    shop.apply(place, "--check", by=shop.admin).check(YES)
-
-
-def test_drift__is_found_and_mended(place, shop):
-    shop.apply(place, by=shop.admin).check(YES)
-    shop.admin.query(f"REVOKE UPDATE ON leasehold_transfer FROM {shop.login}")
-    shop.admin.query("DROP TABLE leasehold_due")
-    place.kafka.delete_topics({f"{place.prefix}{shop.files}.events"})
-    expected = {
-        ("kind", shop.files): "outdated",
-        ("tables", shop.name): "missing",
-        ("privileges", shop.login): "missing",
-    }
-    assert other_than_in_place(shop.apply(place, "--check", by=shop.admin).check(NO)) == expected
-    assert other_than_in_place(shop.apply(place, by=shop.admin).check(YES)) == dict.fromkeys(expected, "done")
-    shop.apply(place, "--check", by=shop.admin).check(YES)
-
-
-def test_revoked_privilege__is_found_by_the_owner(place, shop):
-    shop.set_up(place)
-    privilege = f"EXECUTE ON `{shop.admin.database.name}`.*" if shop.is_mysql else "USAGE ON SCHEMA lease_outbox"
-    shop.admin.query(f"REVOKE {privilege} FROM {shop.login}")
-    assert states(shop.apply(place, "--check").check(NO))["privileges", shop.login] == "missing"
-    shop.set_up(place).apply(place, "--check").check(YES)
-    shop.user.session().enqueue(shop.files, "a.png").commit()
-
-
-def test_second_application__does_not_get_the_first_ones_kind(place, shop):
-    place.ctl("kind", "add", shop.files, "--mode", "pool", "--outbox-of", "other")
-    assert "belongs to the application other" in shop.apply(place).check(DATA).err
-
-
-def test_single_commands__give_a_file_that_changes_no_guard(place, shop):
-    shop.owner.query(
-        'CREATE TABLE "정산 line" (id int PRIMARY KEY, share_id int)'.replace('"', '`"'[not shop.is_mysql])
+    ctl = Leasectl.of(place, app_database=application.admin.url)
+    during = ctl(
+        "run",
+        f"settlement/{application.name}",
+        "--resource",
+        "contract/1",
+        "--",
+        ctl.program,
+        "apply",
+        application.file,
     )
-    link = '"정산 line"(share_id)=share(id)'.replace('"', '`"'[not shop.is_mysql])
-    ctl = Leasectl.of(place, app_database=shop.admin.url)
+    assert during.code != YES and guarded(place, application) == {"contract", "share"}, during
+
+    application.apply(place, by=application.admin).check(YES)
+    assert (
+        guarded(place, application) == {"contract", "share", "bonus"}
+        and kind_of(place, application.transfers)["rate"] == 50
+    )
+    application.apply(place, "--check", by=application.admin).check(YES)
+
+
+def test_drift__is_found_and_mended(place, application):
+    application.apply(place, by=application.admin).check(YES)
+    application.admin.query(f"REVOKE UPDATE ON leasehold_transfer FROM {application.login}")
+    application.admin.query("DROP TABLE leasehold_due")
+    place.kafka.delete_topics({f"{place.prefix}{application.files}.events"})
+    expected = {
+        ("kind", application.files): "outdated",
+        ("tables", application.name): "missing",
+        ("privileges", application.login): "missing",
+    }
+    assert other_than_in_place(application.apply(place, "--check", by=application.admin).check(NO)) == expected
+    assert other_than_in_place(application.apply(place, by=application.admin).check(YES)) == dict.fromkeys(
+        expected, "done"
+    )
+    application.apply(place, "--check", by=application.admin).check(YES)
+
+
+def test_revoked_privilege__is_found_by_the_owner(place, application):
+    application.set_up(place)
+    privilege = (
+        f"EXECUTE ON `{application.admin.database.name}`.*" if application.is_mysql else "USAGE ON SCHEMA lease_outbox"
+    )
+    application.admin.query(f"REVOKE {privilege} FROM {application.login}")
+    assert states(application.apply(place, "--check").check(NO))["privileges", application.login] == "missing"
+    application.set_up(place).apply(place, "--check").check(YES)
+    application.user.session().enqueue(application.files, "a.png").commit()
+
+
+def test_second_application__does_not_get_the_first_ones_kind(place, application):
+    place.ctl("kind", "add", application.files, "--mode", "pool", "--outbox-of", "other")
+    assert "belongs to the application other" in application.apply(place).check(DATA).err
+
+
+def test_single_commands__give_a_file_that_changes_no_guard(place, application):
+    application.owner.query(
+        'CREATE TABLE "정산 line" (id int PRIMARY KEY, share_id int)'.replace('"', '`"'[not application.is_mysql])
+    )
+    link = '"정산 line"(share_id)=share(id)'.replace('"', '`"'[not application.is_mysql])
+    ctl = Leasectl.of(place, app_database=application.admin.url)
     ctl("guard", "add", "contract", "--type", "deal", "--columns", "rate", "--child", "share", "--child", link).check(
         YES
     )
     ctl("guard", "fence", "statement").check(YES)
-    ctl("guard", "grant", shop.login).check(YES)
+    ctl("guard", "grant", application.login).check(YES)
     ctl("outbox", "install").check(YES)
-    ctl("kind", "add", shop.files, "--mode", "pool", "--attempts", "25", "--bundle", "100", "--budget", "7").check(YES)
-    writer = shop.admin.session().enqueue(shop.files, "a.png", delay=3600)
+    ctl(
+        "kind", "add", application.files, "--mode", "pool", "--attempts", "25", "--bundle", "100", "--budget", "7"
+    ).check(YES)
+    writer = application.admin.session().enqueue(application.files, "a.png", delay=3600)
     writer.commit()
 
     text = ctl("apply", "--print-file").check(YES).out
-    for line in (f"login = {shop.login}", "[guard deal]", "columns = rate", f"child = {link}", "budget = 7"):
+    for line in (f"login = {application.login}", "[guard deal]", "columns = rate", f"child = {link}", "budget = 7"):
         assert line in text.splitlines(), text
-    shop.file.write_text(text, encoding="utf-8")
-    changes = other_than_in_place(shop.apply(place, by=shop.admin).check(YES))
+    application.file.write_text(text, encoding="utf-8")
+    changes = other_than_in_place(application.apply(place, by=application.admin).check(YES))
     assert {step for step, _ in changes} - {"access"} == {"kind", "privileges", "tables"}  # The tables get indexes.
     assert ctl("apply", "--print-file").out == text
 
@@ -178,13 +201,13 @@ def test_single_commands__give_a_file_that_changes_no_guard(place, shop):
 @pytest.mark.parametrize("server", ["mariadb", "mysql"])
 @pytest.mark.parametrize("pattern", ["app%", "{}"])
 def test_mysql_grant_on_a_pattern__is_not_shadowed(place, request, folder, server, pattern):
-    with application_on(server, request, folder) as shop:
-        pattern = pattern.format(shop.admin.database.name.replace("_", r"\_"))
-        shop.admin.query(f"GRANT SELECT ON `{pattern}`.* TO {shop.login}")
-        shop.owner.query("CREATE TABLE country (id int)")
-        shop.set_up(place)
-        assert shop.user.query("SELECT * FROM country") == []
-        shop.user.session().enqueue(shop.files, "a.png").commit()
+    with application_on(server, request, folder) as application:
+        pattern = pattern.format(application.admin.database.name.replace("_", r"\_"))
+        application.admin.query(f"GRANT SELECT ON `{pattern}`.* TO {application.login}")
+        application.owner.query("CREATE TABLE country (id int)")
+        application.set_up(place)
+        assert application.user.query("SELECT * FROM country") == []
+        application.user.session().enqueue(application.files, "a.png").commit()
 
 
 def test_owner_without_createrole__is_told_and_later_roles_work(build):

@@ -108,46 +108,46 @@ def project(tmp_path_factory):
 
 
 class Deployment:
-    def __init__(self, request, place, shop, way):
-        self.place, self.shop = place, shop
+    def __init__(self, request, place, application, way):
+        self.place, self.application = place, application
         self.project = request.getfixturevalue("project") if way == "compose" else None
         for login in ("other", "third"):
-            shop.add_login(f"{login}_{shop.tag}")
-        shop.owner.query("ALTER TABLE statement ADD other_fence bigint")
+            application.add_login(f"{login}_{application.tag}")
+        application.owner.query("ALTER TABLE statement ADD other_fence bigint")
         for name, text in QUERIES.items():
-            (shop.folder / name).write_text(text)
+            (application.folder / name).write_text(text)
 
     def begin_with(self, text):
         self.place.database.query("DELETE FROM lease.kind WHERE kind = 'tried'")
-        self.shop.write(text)
-        self.shop.apply(self.place, by=self.shop.admin).check(YES)
+        self.application.write(text)
+        self.application.apply(self.place, by=self.application.admin).check(YES)
         return self.observe()
 
     def change_to(self, text):
         """The exit statuses of a check, the deployment and another check; whether it is reported; and the state."""
-        self.shop.write(text)
-        steps = self.shop.apply(self.place, "--plan", by=self.shop.admin)
+        self.application.write(text)
+        steps = self.application.apply(self.place, "--plan", by=self.application.admin)
         revocations = [f"--revoke={login}" for login in re.findall(r"--revoke (\w+)", steps.err)]
         before = self.apply("--check", *revocations[:1])
         status = self.compose_up() if self.project else self.apply()
         for revocation in revocations:
             assert self.apply(revocation) == YES
         problems = self.place.ctl_json("stuck", "--problem", "setup_differs", "-n", "1000", ok=(YES, NO))
-        is_listed = self.shop.name in [problem["subject"] for problem in problems]
+        is_listed = self.application.name in [problem["subject"] for problem in problems]
         return before, status, self.apply("--check"), is_listed, self.observe()
 
     def apply(self, *words):
-        done = self.shop.apply(self.place, *words, by=self.shop.admin)
+        done = self.application.apply(self.place, *words, by=self.application.admin)
         print(done.out, done.err)
         return done.code
 
     def compose_up(self):
         project, place, repository = self.project, self.place, self.project.variables["LEASE_APP_FOLDER"]
-        shutil.copy(self.shop.file, f"{repository}/leasehold.ini")
+        shutil.copy(self.application.file, f"{repository}/leasehold.ini")
         for name in QUERIES:
-            shutil.copy(self.shop.folder / name, repository)
+            shutil.copy(self.application.folder / name, repository)
         project.write_secret("admin_database", place.database.conninfo)
-        project.write_secret("app_database", self.shop.admin.url)
+        project.write_secret("app_database", self.application.admin.url)
         project.share_secrets()
         environment = os.environ | project.environment("apply")
         environment |= {"LEASE_BROKERS": place.kafka.brokers, "LEASE_TOPIC_PREFIX": place.prefix}
@@ -155,17 +155,20 @@ class Deployment:
         return subprocess.run(project.command("apply"), env=environment, check=False, timeout=120).returncode
 
     def observe(self):
-        shop = self.shop
+        application = self.application
         kinds = [kind for kind in self.place.ctl_json("kind", "ls") if kind["kind"] == "tried"]
         # The command shows the interval only together with a budget.
         kinds += self.place.database.query("SELECT budget_ms FROM lease.kind WHERE kind = 'tried'")
-        grants = shop.admin.query(MYSQL_GRANTS if shop.is_mysql else POSTGRESQL_GRANTS)
-        facts = [*kinds, *(grant for grant in grants if shop.tag in grant[2])]
-        if re.search(r"\[(guard|fenced)", shop.file.read_text()):
-            facts += self.place.ctl_json("guard", "ls", app_database=shop.admin.url)
-            described = self.place.ctl("apply", "--print-file", app_database=shop.admin.url)
+        grants = application.admin.query(MYSQL_GRANTS if application.is_mysql else POSTGRESQL_GRANTS)
+        facts = [*kinds, *(grant for grant in grants if application.tag in grant[2])]
+        if re.search(r"\[(guard|fenced)", application.file.read_text()):
+            facts += self.place.ctl_json("guard", "ls", app_database=application.admin.url)
+            described = self.place.ctl("apply", "--print-file", app_database=application.admin.url)
             facts += re.findall(r"(?m)^(?:leave_open|columns?) = .*", described)
-        return {str(fact).replace(shop.admin.database.name, "DATABASE").replace(shop.tag, "TAG") for fact in facts}
+        return {
+            str(fact).replace(application.admin.database.name, "DATABASE").replace(application.tag, "TAG")
+            for fact in facts
+        }
 
 
 def try_key(key, files, new_deployment):
@@ -192,8 +195,8 @@ def try_key(key, files, new_deployment):
 def test_key_of_the_database(request, place, folder, server, way, section, key):
     @contextlib.contextmanager
     def new_deployment():
-        with application_on(server, request, folder) as shop:
-            yield Deployment(request, place, shop, way)
+        with application_on(server, request, folder) as application:
+            yield Deployment(request, place, application, way)
 
     try_key(key, files_of(DATABASES, section, key), new_deployment)
 
@@ -201,13 +204,13 @@ def test_key_of_the_database(request, place, folder, server, way, section, key):
 @pytest.mark.default_for("postgresql-directly-transfers-rate")
 @pytest.mark.parametrize(("section", "key"), cases_of(KINDS))
 @pytest.mark.parametrize(
-    ("shop", "way"),
+    ("application", "way"),
     [("postgresql", "directly"), pytest.param("mariadb", "compose", marks=needs_root)],
-    indirect=["shop"],
+    indirect=["application"],
 )
-def test_key_of_a_kind(request, place, shop, way, section, key):
+def test_key_of_a_kind(request, place, application, way, section, key):
     """A kind is in the coordinator's database, so two of the combinations suffice."""
-    deployment = Deployment(request, place, shop, way)
+    deployment = Deployment(request, place, application, way)
     try_key(key, files_of(KINDS, section, key), lambda: contextlib.nullcontext(deployment))
 
 
@@ -223,8 +226,8 @@ def test_every_key__is_tried(place, folder):
 
 
 @pytest.mark.parametrize(("old", "new"), [("{name}", "renamed"), ("mode = pool\noutbox = true", "mode = run")])
-def test_name_and_mode__cannot_change_under_a_kind(request, place, shop, old, new):
-    deployment = Deployment(request, place, shop, "directly")
+def test_name_and_mode__cannot_change_under_a_kind(request, place, application, old, new):
+    deployment = Deployment(request, place, application, "directly")
     text = "[application]\nname = {name}\n[kind tried]\nmode = pool\noutbox = true\n"
     before = deployment.begin_with(text)
     _, status, _, _, after = deployment.change_to(text.replace(old, new))

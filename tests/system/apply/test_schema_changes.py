@@ -23,45 +23,48 @@ MIGRATIONS = {
 }
 
 
-def run_over_contract(shop, *command):
-    return ["run", f"settlement/{shop.name}-{secrets.token_hex(2)}", "--resource", "contract/1", "--", *command]
+def run_over_contract(application, *command):
+    return ["run", f"settlement/{application.name}-{secrets.token_hex(2)}", "--resource", "contract/1", "--", *command]
 
 
-def damage(place, shop):
+def damage(place, application):
     """PostgreSQL's guard shows its damage only to the tables' owner."""
-    login = shop.user if shop.is_mysql else shop.owner
+    login = application.user if application.is_mysql else application.owner
     return place.ctl_json("stuck", "--problem", "guard", app_database=login.url, ok=(YES, NO))
 
 
-def assert_rejected_during_a_run(place, shop, statement):
-    began, may_end = shop.folder / "began", shop.folder / "may-end"
-    words = run_over_contract(shop, "sh", "-c", 'touch "$0"; until [ -e "$1" ]; do sleep 0.1; done', began, may_end)
-    environment = place.environment(app_database=shop.user.url) | {"PATH": "/usr/bin:/bin"}
+def assert_rejected_during_a_run(place, application, statement):
+    began, may_end = application.folder / "began", application.folder / "may-end"
+    words = run_over_contract(
+        application, "sh", "-c", 'touch "$0"; until [ -e "$1" ]; do sleep 0.1; done', began, may_end
+    )
+    environment = place.environment(app_database=application.user.url) | {"PATH": "/usr/bin:/bin"}
     with subprocess.Popen([place.program("leasectl"), *words], env=environment) as run:
         try:
             eventually(lambda: began.exists() or run.poll() is not None, 60)
-            with pytest.raises((psycopg2.Error, pymysql.Error), match=shop.name):
-                shop.owner.query(statement)
+            with pytest.raises((psycopg2.Error, pymysql.Error), match=application.name):
+                application.owner.query(statement)
         finally:
             may_end.touch()
 
 
+@pytest.mark.default_for("mariadb-rename column")
 @pytest.mark.parametrize("migration", MIGRATIONS)
-def test_migration__is_reported_if_it_stops_starts_and_apply_repairs_it(place, shop, migration):
+def test_migration__is_reported_if_it_stops_starts_and_apply_repairs_it(place, application, migration):
     statement, edit, rejected = MIGRATIONS[migration]
-    shop.owner.query("INSERT INTO share VALUES (1, 1, 50)")
-    shop.edit("child = share", f"child = share\n{COLUMNS}")
-    shop.set_up(place)
-    shop.owner.query(
-        "ALTER TABLE " + (statement.replace("ALTER rate TYPE", "MODIFY rate") if shop.is_mysql else statement)
+    application.owner.query("INSERT INTO share VALUES (1, 1, 50)")
+    application.edit("child = share", f"child = share\n{COLUMNS}")
+    application.set_up(place)
+    application.owner.query(
+        "ALTER TABLE " + (statement.replace("ALTER rate TYPE", "MODIFY rate") if application.is_mysql else statement)
     )
-    start = Leasectl.of(place, app_database=shop.user.url)(*run_over_contract(shop, "/bin/true"))
-    assert bool(damage(place, shop)) == (start.code != YES), start
+    start = Leasectl.of(place, app_database=application.user.url)(*run_over_contract(application, "/bin/true"))
+    assert bool(damage(place, application)) == (start.code != YES), start
 
     if edit:
-        shop.edit(*edit)
-    if shop.apply(place).code == PERMISSION:
-        shop.run_as_administrator(shop.script.read_text(encoding="utf-8"))
-    shop.apply(place, "--check").check(YES)
-    assert damage(place, shop) == []
-    assert_rejected_during_a_run(place, shop, f"UPDATE {rejected} = 7 WHERE id = 1")
+        application.edit(*edit)
+    if application.apply(place).code == PERMISSION:
+        application.run_as_administrator(application.script.read_text(encoding="utf-8"))
+    application.apply(place, "--check").check(YES)
+    assert damage(place, application) == []
+    assert_rejected_during_a_run(place, application, f"UPDATE {rejected} = 7 WHERE id = 1")
