@@ -44,5 +44,18 @@ BEGIN
 END
 $$;
 
+-- `lease` is the release's period, and `sealed` that of the job before it. A redo needs a new release.
+CREATE OR REPLACE VIEW lease.unreleased_periods AS
+  SELECT h.kind, f.job || '/' || p.period AS lease, h.lease AS sealed
+    FROM lease.follower f JOIN lease.period_history h ON h.job = f.after AND h.kind = f.kind
+   CROSS JOIN substr(h.lease, length(h.job) + 2) p (period)
+    LEFT JOIN lease.calendar c ON c.job = f.job AND c.kind = f.kind
+    LEFT JOIN lease.period_history r ON r.lease = f.job || '/' || p.period AND r.kind = f.kind
+   WHERE h.state = 'finished' AND h.result ? 'seal' AND NOT h.is_retired AND p.period >= coalesce(c.first, '')
+     AND (r.code IN ('paid_elsewhere', 'abandoned') OR r.state = 'finished' AND r.changed_at > h.began_at) IS NOT TRUE
+     AND (SELECT bool_and(x.is_retired) FROM lease.period_history x WHERE x.job = f.job AND x.kind = f.kind) IS NOT TRUE;
+COMMENT ON VIEW lease.unreleased_periods IS 'The sealed periods that a release has yet to send. It reads all periods. Internal.';
+
+GRANT SELECT ON lease.unreleased_periods TO lease_coordinator, lease_reader;
 GRANT EXECUTE ON FUNCTION lease.jobs_without_release TO lease_coordinator, lease_reader;
 RESET ROLE;

@@ -8,15 +8,18 @@
 #include "coordinator/cli/cli_query.h"
 #include "coordinator/report/text.h"
 
+#include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* The columns of apply/removal_facts.sql. */
-enum { OPEN_TRANSFER, DROPPED_TRANSFERS, NEIGHBOR };
+enum { OPEN_TRANSFER, DROPPED_TRANSFERS, NEIGHBOR, UNEXPLAINED_TRANSFER, UNRELEASED_PERIOD };
 
 struct removal {
     struct plan *plan;
     bool is_mysql, drops_records;
     struct db_result *facts; /* NULL without the coordinator's database */
+    json_t *unsent, *sealed; /* the names of transfers and of periods in the application's record */
     struct buf checks;       /* the arguments of COALESCE, each followed by a comma */
     struct buf drops;        /* of MySQL's triggers and procedures, which no procedure can drop */
     struct error error;
@@ -64,22 +67,63 @@ static bool check(struct removal *removal, const char *cause, const char *remedy
     "if that is this application's, add it to the file. Another application needs the set-up, so then remove only "    \
     "your guards, with 'leasectl guard remove'"
 
-static bool check_coordinator(struct removal *removal) {
+#define UNRECORDED "a transfer is not recorded as sent"
+
+static void add_name(void *names, const struct app_row *row) {
+    json_array_append_new(names, memory_or_exit(json_string_nocheck(row->values[0])));
+}
+
+/* Reads names that only the coordinator can judge. The script cannot ask it, so it refuses if there are more by then.
+ */
+static bool read_names(struct removal *removal, const char *cause, const char *sql, json_t *names) {
+    if (!query(removal, sql, &(struct app_reader){add_name, names}))
+        return lacks_table(removal);
+    buf_appendf(&removal->checks, "\n  CASE WHEN (SELECT COUNT(*) FROM (%s) n) > %zu\n       THEN '%s' END,", sql,
+                json_array_size(names), cause);
+    return true;
+}
+
+static bool read_facts(struct removal *removal) {
     struct plan *plan = removal->plan;
     struct buf kinds = BUF_INIT;
     append_kinds(removal, SETUP_TRANSFERS, &kinds);
-    const char *const parameters[] = {buf_text(&kinds), setup_file_get(&plan->file, "name"), plan->database.text, NULL};
+    char *unsent = memory_or_exit(json_dumps(removal->unsent, JSON_COMPACT));
+    char *sealed = memory_or_exit(json_dumps(removal->sealed, JSON_COMPACT));
+    const char *const parameters[] = {
+        buf_text(&kinds), setup_file_get(&plan->file, "name"), plan->database.text, unsent, sealed, NULL};
     bool is_ok =
         setup_query(plan->coordinator, cli_query("apply/removal_facts"), parameters, &removal->facts, &removal->error);
+    free(unsent);
+    free(sealed);
     buf_release(&kinds);
-    if (!is_ok)
+    return is_ok;
+}
+
+static void refuse_fact(struct removal *removal, size_t column, const char *cause, const char *remedy) {
+    const char *subject = db_text(removal->facts, 0, column, NULL);
+    if (*subject != '\0')
+        refuse(removal, cause, subject, remedy);
+}
+
+/* Only the coordinator knows that an operator has stopped a transfer, or closed a period that was never released. */
+static bool check_coordinator(struct removal *removal) {
+    if (removal->plan->coordinator == NULL) {
+        if (json_array_size(removal->unsent) > 0)
+            refuse(removal, UNRECORDED, json_string_value(json_array_get(removal->unsent, 0)), PAY_FIRST);
+        if (json_array_size(removal->sealed) > 0)
+            cli_note(removal->plan->cli,
+                     "warning: a period that waits for its approval would stay unpaid; add --database to check");
+        return true;
+    }
+    if (!read_facts(removal))
         return false;
-    const char *transfer = db_text(removal->facts, 0, OPEN_TRANSFER, NULL);
-    const char *neighbor = db_text(removal->facts, 0, NEIGHBOR, NULL);
-    if (*transfer != '\0')
-        refuse(removal, "a transfer is unpaid", transfer, PAY_FIRST);
-    if (*neighbor != '\0' && removal->drops_records)
-        refuse(removal, "the records also belong to another application", neighbor, "leave --drop-records out");
+    refuse_fact(removal, OPEN_TRANSFER, "a transfer is unpaid", PAY_FIRST);
+    refuse_fact(removal, UNEXPLAINED_TRANSFER, UNRECORDED, PAY_FIRST);
+    refuse_fact(
+        removal, UNRELEASED_PERIOD, "a sealed period is not released",
+        "approve it and let it be paid, or give that name to 'leasectl close' with --paid-elsewhere or --abandoned");
+    if (removal->drops_records)
+        refuse_fact(removal, NEIGHBOR, "the records also belong to another application", "leave --drop-records out");
     return true;
 }
 
@@ -87,19 +131,17 @@ static const char *count_dropped(const struct removal *removal) {
     return removal->facts != NULL ? db_text(removal->facts, 0, DROPPED_TRANSFERS, NULL) : "0";
 }
 
-/* Only the coordinator knows that an operator has stopped a transfer, whose record then stays unsent. */
 static bool check_records(struct removal *removal) {
-    struct buf unpaid = BUF_INIT;
-    buf_appendf(&unpaid,
-                "SELECT MIN(CONCAT(run, '/', payee)) FROM leasehold_transfer WHERE state <> 'sent' AND amount <> '0' "
-                "HAVING COUNT(*) > %s",
-                count_dropped(removal));
-    bool is_ok =
-        check(removal, "a period is running or unfinished", "let its job finish it, or close it with 'leasectl close'",
-              "SELECT MIN(run) FROM leasehold_job WHERE part = '' AND state IN ('working', 'mixed')") &&
-        check(removal, "a transfer is not recorded as sent", PAY_FIRST, buf_text(&unpaid));
-    buf_release(&unpaid);
-    return is_ok;
+    return check(removal, "a period is running or unfinished",
+                 "let its job finish it, or close it with 'leasectl close'",
+                 "SELECT MIN(run) FROM leasehold_job WHERE part = '' AND state IN ('working', 'mixed')") &&
+           read_names(
+               removal, UNRECORDED,
+               "SELECT CONCAT(run, '/', payee) AS name FROM leasehold_transfer WHERE state <> 'sent' AND amount <> '0'",
+               removal->unsent) &&
+           read_names(removal, "a period was sealed; print a new script",
+                      "SELECT run FROM leasehold_job WHERE part = '' AND last_position LIKE '%\"seal\"%'",
+                      removal->sealed);
 }
 
 /* A deletion that still waits for its delay is no obstacle, because its file simply stays. */
@@ -266,12 +308,16 @@ static enum cli_exit print(struct removal *removal) {
 enum cli_exit removal_print(struct plan *plan, bool drops_records) {
     struct removal removal = {.plan = plan, .is_mysql = plan->dialect == APP_MYSQL, .drops_records = drops_records};
     enum cli_exit code = CLI_NO;
-    if (plan->coordinator != NULL && !check_coordinator(&removal))
-        code = cli_fail_with(plan->cli, &removal.error);
-    else if (!add_place_check(&removal) || !check_database(&removal))
+    removal.unsent = memory_or_exit(json_array());
+    removal.sealed = memory_or_exit(json_array());
+    if (!add_place_check(&removal) || !check_database(&removal))
         code = app_db_fail(plan->cli, &removal.error);
+    else if (!check_coordinator(&removal))
+        code = cli_fail_with(plan->cli, &removal.error);
     else if (removal.refusals == 0)
         code = print(&removal);
+    json_decref(removal.unsent);
+    json_decref(removal.sealed);
     db_result_free(removal.facts);
     buf_release(&removal.checks);
     buf_release(&removal.drops);

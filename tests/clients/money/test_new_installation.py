@@ -4,6 +4,7 @@ import contextlib
 import pathlib
 import secrets
 import shlex
+import subprocess
 
 import pytest
 
@@ -276,6 +277,23 @@ def test_two_applications__are_each_adopted_and_skip_no_write(install, request, 
             book_a_night(new, app)
         assert [len(app.query("SELECT * FROM fee")) for app in apps] == [3, 4 if first_night == "between" else 3]
         new.audit()
+
+
+@pytest.mark.default_for("postgresql")
+def test_removal__waits_for_a_period_that_is_not_approved(old, bank):
+    def removal():
+        return old.ctl("apply", old.file, "--print-removal")
+
+    script = removal().check(YES).out
+    payer = old.payer("driver", bank)
+    assert payer.compute("royalties", "2026-06", {"seal": ["payee", "amount"]}) == "finished"
+    payer.release("send", "2026-06", "royalties", "transfers", "another seal")
+    eventually(lambda: "is not released: settlement/send/2026-06" in removal().err)
+    assert removal().check(NO).out == ""
+    with pytest.raises(AssertionError if old.app.is_mysql else subprocess.CalledProcessError):
+        old.app.load(script)
+    old.ctl("close", "settlement/send/2026-06", "--abandoned", *WHO).check(YES)
+    old.app.load(removal().check(YES).out)
 
 
 @pytest.mark.parametrize("client", ["driver", "java"])
