@@ -25,13 +25,14 @@ Prefixes = dict[str, set[str]]
 
 
 class Aliases:
-    def __init__(self, store: Store) -> None:
+    def __init__(self, store: Store, files_max: int | None = None) -> None:
+        """`files_max` limits how many files of each storage are searched for links."""
         self._store = store
         self._links: Prefixes = defaultdict(set)
         self._folded_links: Prefixes = defaultdict(set)
         self._spellings: Prefixes = defaultdict(set)
         self._link_keys: set[str] = set()
-        for link, target in store._links():
+        for link, target in store._links(files_max):
             self._links[target].add(link)
             self._folded_links[folded(target)].add(folded(link))
             self._link_keys.add(link)

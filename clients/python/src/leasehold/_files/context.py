@@ -39,9 +39,9 @@ class DeleterContext:
         """The checked columns, or None if the application checks with a function of its own."""
         return self.in_use if isinstance(self.in_use, Columns) else None
 
-    def survey(self) -> Aliases:
-        """Reads all links of the store, and all unusual names in the columns."""
-        aliases = Aliases(self.store)
+    def survey(self, files_max: int | None = None) -> Aliases:
+        """Reads the links of the store, and all unusual names in the columns."""
+        aliases = Aliases(self.store, files_max)
         if self.columns and self.store._spelling() is not Spelling.EXACT:
             with self.begin() as connection:
                 aliases.learn(self.columns._spellings(connection, self.store))

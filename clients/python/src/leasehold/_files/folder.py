@@ -1,6 +1,7 @@
 """The store for a folder of a file system. The rules for its names are in tests/clients/rules/paths.txt."""
 
 import contextlib
+import itertools
 import os
 import shutil
 from collections.abc import Iterable, Iterator
@@ -92,10 +93,10 @@ class FolderStore(Store):
             return "" if os.path.samefile(real, self._root) else f"{self._key_at(real) or real}/"
         return self._key_at(path) or self._key_at(real) or real
 
-    def _links(self) -> Iterator[tuple[str, str]]:
+    def _links(self, files_max: int | None = None) -> Iterator[tuple[str, str]]:
         """Skips the folders that cannot be read, which the report names."""
         with contextlib.suppress(FileNotFoundError, PermissionError):
-            for prefix, entry in self._entries("", lambda *_: None):
+            for prefix, entry in itertools.islice(self._entries("", lambda *_: None), files_max):
                 if not entry.is_symlink():
                     continue
                 key = prefix + entry.name

@@ -83,7 +83,7 @@ class Store(abc.ABC):
         """Returns the key to which a link leads, or an absolute path outside the store. A file has no target."""
         return None
 
-    def _links(self) -> Iterable[tuple[str, str]]:
+    def _links(self, _files_max: int | None = None, /) -> Iterable[tuple[str, str]]:
         """Lists each link with its target, including quarantined links. A folder's key ends with a slash."""
         return ()
 

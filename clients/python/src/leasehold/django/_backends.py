@@ -76,8 +76,8 @@ class _GroupStore(Store):
     def _target_of(self, key: str) -> str | None:
         return next(filter(None, (member._target_of(key) for member in self._members)), None)
 
-    def _links(self) -> Iterator[tuple[str, str]]:
-        return (link for member in self._members for link in member._links())
+    def _links(self, files_max: int | None = None) -> Iterator[tuple[str, str]]:
+        return (link for member in self._members for link in member._links(files_max))
 
     def _folded_among(self, keys: list[str]) -> list[str]:
         return [key for member in self._members for key in member._folded_among(keys)]

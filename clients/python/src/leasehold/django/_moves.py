@@ -26,6 +26,9 @@ from ._storages import Storages
 from ._unwatched import directly
 
 _SLOW_SURVEY_S = 2
+# The caller's request cannot wait for a walk through a million files. A link that is missed loses no content, because
+# the copy has been compared with the original.
+_SURVEYED_FILES_MAX = 10_000
 
 
 def install() -> None:
@@ -139,7 +142,7 @@ class _Surveys:
 
     def _survey(self, context: DeleterContext) -> Aliases:
         began = time.monotonic()
-        aliases = context.survey()
+        aliases = context.survey(_SURVEYED_FILES_MAX)
         self._seconds = time.monotonic() - began
         return aliases
 

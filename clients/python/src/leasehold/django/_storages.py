@@ -78,9 +78,9 @@ class Storages(Store):
         target = store._target_of(name)
         return _keys_of_target(self._prefix_of(key), target)[0] if target else None
 
-    def _links(self) -> Iterator[tuple[str, str]]:
+    def _links(self, files_max: int | None = None) -> Iterator[tuple[str, str]]:
         for prefix, storage in _files.watched().items():
-            for link, target in store_of(storage)._links():
+            for link, target in store_of(storage)._links(files_max):
                 yield from ((_files.key_of(prefix, link), key) for key in _keys_of_target(prefix, target))
 
     def _folded_among(self, keys: list[str]) -> list[str]:

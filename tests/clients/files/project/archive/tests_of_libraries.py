@@ -15,7 +15,7 @@ from django.test import TransactionTestCase, override_settings
 
 import leasehold.testing
 from archive.models import VAULT, Document, Link, Passport, Scan
-from leasehold.django import _direct, _recent, deleter
+from leasehold.django import _direct, _moves, _recent, deleter
 
 
 def put(*names):
@@ -221,3 +221,11 @@ class LibrariesThatMove(WithKit):
             make_private(rows["rolled back"], "other")
             transaction.set_rollback(True)
         self.assertEqual(stored(), list(rows))
+
+    def test_a_move_does_not_walk_through_a_large_storage(self):
+        put(*(f"{folder}/a" for folder in range(100)))
+        row = public_passport("moved")
+        with mock.patch.object(_moves, "_SURVEYED_FILES_MAX", 3), mock.patch("os.scandir", wraps=os.scandir) as scan:
+            make_private(row, "moved")
+        self.assertEqual(stored(), [])
+        self.assertLess(scan.call_count, 50)
