@@ -36,6 +36,12 @@ def test_names__are_read_in_batches_and_only_for_the_rows_shown():
     assert batches == [10, 100, 500, 500, 1]
 
 
+def test_names_that_fail__leave_the_amounts_readable(caplog):
+    review = Review(SealedList(JUNE, "seal", (Payment("r", "ann", Decimal(5), None),)), "KRW", lambda _: 1 / 0)
+    assert review.to_csv().endswith(b"r,ann,Name unavailable: see the application's log,5,KRW\r\n")
+    assert "ZeroDivisionError" in caplog.text
+
+
 def test_period_without_a_list__says_why(payroll):
     def explain():
         return SealedPeriods(payroll.connect, "settlement/pay").explain_missing_list(JUNE)

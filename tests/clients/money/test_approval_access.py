@@ -31,4 +31,4 @@ def test_spring(tmp_path):
     login = tmp_path / "ManualsLogin.java"
     login.write_text(f"package shop; {imports} class ManualsLogin {{ {snippet('approval-page.md', 'login')} }}")
     classpath = starter() + kit() + libraries(3, is_web=True) + jars_of("spring-security")
-    assert run_junit([SOURCES / "ApprovalPageTest.java", login], classpath, ["ApprovalPageTest"], {}) == 4
+    assert run_junit([*sorted(SOURCES.glob("*.java")), login], classpath, ["ApprovalPageTest", "DisabledTest"], {}) == 5

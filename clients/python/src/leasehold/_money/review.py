@@ -4,6 +4,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from decimal import Decimal
 from typing import Any, NamedTuple
 
+from .. import _messages as messages
+from .._link.kafka import log
 from . import spreadsheet
 from .minor_units import format_amount
 from .preview import NO_CURRENCY, ZERO, Payment, totals_of
@@ -103,7 +105,11 @@ class Review:
         payees = list(dict.fromkeys(payment.payee for payment in payments))
         names: dict[str, str] = {}
         for start in range(0, len(payees), NAMES_MAX):
-            found = self._find_names(payees[start : start + NAMES_MAX])
+            try:
+                found = self._find_names(payees[start : start + NAMES_MAX])
+            except Exception:  # The amounts do not depend on the names, so the payees need not wait for a fix.
+                log.exception("the approval page cannot read the payees' names")
+                return names | dict.fromkeys(payees[start:], messages.PAGE_NAME_FAILED())
             names |= {str(payee): str(name) for payee, name in found.items() if name is not None}
         return names
 

@@ -9,6 +9,7 @@ from uuid import UUID
 from django.apps import apps
 from django.contrib import admin
 from django.core.exceptions import ImproperlyConfigured, PermissionDenied
+from django.db import transaction
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.shortcuts import render
 
@@ -120,7 +121,8 @@ class ApprovalAdmin(admin.ModelAdmin):  # type: ignore[misc]
     def _review(self, sealed: SealedList) -> Review:
         def find_names(payees: list[str]) -> Mapping[Any, Any]:
             """On MySQL and SQLite, Django stores a UUID without its hyphens, so that is the sealed payee."""
-            names = dict(self.payee_names(payees))
+            with transaction.atomic(using=self.database):  # A failed query must not end the request's transaction.
+                names = dict(self.payee_names(payees))
             return names | {key.hex: name for key, name in names.items() if isinstance(key, UUID)}
 
         return Review(sealed, self.currency, find_names)

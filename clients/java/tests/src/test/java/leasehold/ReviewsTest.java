@@ -32,6 +32,16 @@ class ReviewsTest {
     }
 
     @Test
+    void namesThatFailLeaveTheAmountsReadable() {
+        var payments = List.of(new SealedList.Payment("r", "ann", BigDecimal.TEN, null));
+        var review = new Review(new SealedList("2026-06", "seal", payments, List.of()), "KRW", payees -> {
+            throw new IllegalStateException("no sellers");
+        });
+        String file = new String(review.toCsv(), StandardCharsets.UTF_8);
+        assertTrue(file.endsWith("r,ann,Name unavailable: see the application's log,10,KRW\r\n"), file);
+    }
+
+    @Test
     void namesAreReadInBatchesAndOnlyForTheRowsShown() {
         List<Integer> batches = new ArrayList<>();
         List<SealedList.Payment> payments = IntStream.rangeClosed(1, 1001).mapToObj(Integer::toString)

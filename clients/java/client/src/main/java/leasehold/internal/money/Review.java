@@ -16,6 +16,8 @@ import java.util.stream.Collectors;
 import leasehold.ReleasePreview;
 import leasehold.SealedList;
 import leasehold.SealedList.Payment;
+import leasehold.internal.link.Link;
+import leasehold.internal.text.Messages;
 
 /** Turns a sealed list into the texts that its approver reads. They are plain text, which a page must escape. */
 public final class Review {
@@ -124,8 +126,15 @@ public final class Review {
         List<String> payees = payments.stream().map(Payment::payee).distinct().toList();
         Map<String, String> names = new HashMap<>();
         for (int start = 0; start < payees.size(); start += NAMES_MAX) {
-            findNames.apply(payees.subList(start, Math.min(payees.size(), start + NAMES_MAX)))
-                    .forEach((payee, name) -> names.put(String.valueOf(payee), name));
+            try {
+                findNames.apply(payees.subList(start, Math.min(payees.size(), start + NAMES_MAX)))
+                        .forEach((payee, name) -> names.put(String.valueOf(payee), name));
+            } catch (RuntimeException error) { // The amounts do not depend on the names, so nobody waits for a fix.
+                Link.LOG.error("the approval page cannot read the payees' names", error);
+                String failed = Messages.PAGE_NAME_FAILED.of();
+                payees.subList(start, payees.size()).forEach(payee -> names.put(payee, failed));
+                break;
+            }
         }
         names.values().removeIf(Objects::isNull);
         return names;
