@@ -15,16 +15,23 @@ static const char *value_at(const struct report_rows *rows, size_t row, size_t c
     return values[column];
 }
 
-/* What the catalogue has between backticks is code. */
+/* What the catalogue has between backticks is code, and a blank line begins a paragraph. */
 static void append_explanation(struct buf *page, const char *text) {
-    for (bool is_code = false; *text != '\0'; is_code = !is_code) {
-        size_t size = strcspn(text, "`");
+    for (bool is_code = false; *text != '\0';) {
+        size_t size = strcspn(text, "`\n");
         char *piece = memory_copy_bytes(text, size);
         buf_append_text(page, is_code ? "<code>" : "");
         html_append_unbroken(page, piece);
         buf_append_text(page, is_code ? "</code>" : "");
         free(piece);
-        text += size + (text[size] == '`');
+        text += size;
+        if (*text == '`') {
+            is_code = !is_code;
+            text++;
+        } else if (*text == '\n') {
+            buf_append_text(page, "</p><p>");
+            text += strspn(text, "\n");
+        }
     }
 }
 

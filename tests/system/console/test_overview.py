@@ -150,6 +150,7 @@ def test_a_group__opens_to_its_choices_and_leads_to_the_rest(browser, console, s
         one["command"] for one in changed["choices"]
     ]
     assert browser.text("#late_change .finding summary") == "About late_change"
+    assert "\\n" not in "".join(one.get_attribute("textContent") for one in browser.all(".finding"))
     assert changed["cause"] in browser.text("#late_change") and not browser.all("main img")
     assert browser.text("#late_change .destroys").startswith("this destroys the period's output")
     assert (len(browser.all("#failed .entries > li")), browser.text("#failed .rest")) == (5, "Show the others")
