@@ -231,14 +231,17 @@ LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
          CASE WHEN t.is_paid_elsewhere AND (t.amount IS NOT NULL AND t.state IN ('sent', 'confirmed') OR t.payment > 1) THEN 'confirmed'
               WHEN t.state IN ('sent', 'confirmed', 'undecided') THEN 'begun'
               WHEN t.state = 'new' THEN 'unsent' ELSE t.state END,
-         t.currency, t.payment, p.payload ->> 'seal', t.key_number, t.state = 'new', t.state IN ('sent', 'confirmed', 'undecided'),
-         l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NOT NULL, t.upheld_payments, p.payload ->> 'amount',
+         t.currency, t.payment, l.payload ->> 'seal', t.key_number, t.state = 'new', t.state IN ('sent', 'confirmed', 'undecided'),
+         l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NOT NULL, t.upheld_payments, l.payload ->> 'amount',
          (SELECT s.seal FROM lease.seals_of_transfer(k.key) s ORDER BY s.number DESC LIMIT 1)
-    FROM json_array_elements_text(p_keys) k (key) CROSS JOIN lease.read_payload(p_kind, k.key) p
-    LEFT JOIN lease.bundled_item b ON b.lease = k.key AND b.kind = p_kind
-    JOIN lease.lease l ON l.lease = coalesce(b.bundle, k.key) AND l.kind = p_kind
-   CROSS JOIN lease.read_transfer(json_populate_record(l, json_build_object('lease', k.key, 'payload', p.payload))) t
-   WHERE p.payload ->> 'seal' IS NOT NULL AND p.payload ->> 'amount' IS NOT NULL
+    FROM json_array_elements_text(p_keys) k (key)
+    LEFT JOIN LATERAL (SELECT x.bundle FROM lease.bundled_item x WHERE x.lease = k.key AND x.kind = p_kind LIMIT 1) b ON true
+   CROSS JOIN LATERAL (SELECT CASE WHEN b.bundle IS NULL THEN x ELSE json_populate_record(x, json_build_object(
+                                'lease', k.key, 'payload', (SELECT r.payload FROM lease.read_payload(p_kind, k.key) r LIMIT 1))) END
+                         FROM lease.lease x WHERE x.lease = coalesce(b.bundle, k.key) AND x.kind = p_kind LIMIT 1) i (item)
+   CROSS JOIN LATERAL (SELECT (i.item).*) l
+   CROSS JOIN lease.read_transfer(i.item) t
+   WHERE l.payload ->> 'seal' IS NOT NULL AND l.payload ->> 'amount' IS NOT NULL
 $$;
 
 GRANT EXECUTE ON FUNCTION lease.transfers_in, lease.awaits_last_transfer, lease.find_open_releases, lease.transfers_left,

@@ -99,4 +99,7 @@ def restore_against_the_last(bench):
 
 def aged(bench):
     yield aged_against_new(bench)
+
+
+def restored(bench):
     yield restore_against_the_last(bench)

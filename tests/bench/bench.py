@@ -33,7 +33,7 @@ from line import line
 from mysql_costs import mysql_costs
 from file_costs import files, files_against_the_last, outage
 from outbox_costs import outbox, outbox_against_the_last
-from aged_costs import aged
+from aged_costs import aged, restored
 from ctl import ctl
 from rebuild_costs import rebuild
 from rounds import cpu_s, in_turn, postmaster_of, ratio_of
@@ -238,8 +238,8 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "bulk": bulk_costs.bulk, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "items": items_against_release, "ctl": ctl, "aged": aged, "runs": runs, "outbox": outbox, "files": files, "outage": outage, "files-against": files_against_the_last, "outbox-against": outbox_against_the_last} | job_costs.PARTS | transfer_costs.PARTS | example_costs.PARTS
-BY_NAME = ("guard", "bulk", "mysql", "fence", "workers", "items", "ctl", "aged", "runs", "outbox", "files", "outage", "files-against", "outbox-against", *job_costs.PARTS, *transfer_costs.PARTS, *example_costs.PARTS)      # run only when asked for
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "bulk": bulk_costs.bulk, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "items": items_against_release, "ctl": ctl, "aged": aged, "restored": restored, "runs": runs, "outbox": outbox, "files": files, "outage": outage, "files-against": files_against_the_last, "outbox-against": outbox_against_the_last} | job_costs.PARTS | transfer_costs.PARTS | example_costs.PARTS
+BY_NAME = ("guard", "bulk", "mysql", "fence", "workers", "items", "ctl", "aged", "restored", "runs", "outbox", "files", "outage", "files-against", "outbox-against", *job_costs.PARTS, *transfer_costs.PARTS, *example_costs.PARTS)      # run only when asked for
 
 
 def show(found):

@@ -100,10 +100,9 @@ static bool rerun(struct restore *restore, struct error *error) {
         write_keys(restore, true, &keys);
         is_ok = transfer_restore_keys(&restore->transfers, buf_text(&keys), error);
         write_keys(restore, false, &keys);
-        const char *const parameters[] = {action->source.kind, buf_text(&keys), action->is_dry ? "1" : "0", NULL};
         json_t *with_row = memory_or_exit(json_object());
-        is_ok = is_ok &&
-                outbox_db_call(action->sender.db, "rerun", parameters, &(struct app_reader){note_key, with_row}, error);
+        is_ok = is_ok && outbox_db_rerun(action->sender.db, action->source.kind, buf_text(&keys), action->is_dry,
+                                         &(struct app_reader){note_key, with_row}, error);
         for (size_t i = restore->first; i < restore->end; i++)
             if (json_object_get(with_row, db_text(restore->items, i, ITEM_KEY, NULL)) != NULL)
                 restore->fates[i] = AGAIN;

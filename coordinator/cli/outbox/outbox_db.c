@@ -23,6 +23,16 @@ bool outbox_db_call(struct app_db *db, const char *routine, const char *const *p
     return is_ok;
 }
 
+/* The outbox outgrows its statistics during a restore. A generic plan would compare each of its rows with each key. */
+bool outbox_db_rerun(struct app_db *db, const char *kind, const char *keys, bool is_dry,
+                     const struct app_reader *reader, struct error *error) {
+    const char *sql =
+        app_db_dialect(db) == APP_MYSQL
+            ? "CALL leasehold_outbox_rerun($1, $2, $3)"
+            : "SELECT lease_outbox.rerun($1, $2, $3) FROM set_config('plan_cache_mode', 'force_custom_plan', true)";
+    return app_db_query(db, sql, (const char *const[]){kind, keys, is_dry ? "1" : "0"}, 3, reader, error);
+}
+
 bool outbox_db_clear_refusal(struct app_db *db, const char *kind, struct error *error) {
     const char *sql = app_db_dialect(db) == APP_MYSQL ? "CALL leasehold_outbox_report($1, NULL)"
                                                       : "SELECT lease_outbox.report($1, NULL)";

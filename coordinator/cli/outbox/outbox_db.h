@@ -20,6 +20,10 @@ enum { OUTBOX_WINDOW = 20000 };
 bool outbox_db_call(struct app_db *db, const char *routine, const char *const *parameters,
                     const struct app_reader *reader, struct error *error) MUST_USE;
 
+/* Marks the rows of the keys, a JSON array, as sent anew. `reader` receives each key that has a row. */
+bool outbox_db_rerun(struct app_db *db, const char *kind, const char *keys, bool is_dry,
+                     const struct app_reader *reader, struct error *error) MUST_USE;
+
 /* The kind can be sent again. */
 bool outbox_db_clear_refusal(struct app_db *db, const char *kind, struct error *error) MUST_USE;
 
