@@ -295,7 +295,8 @@ static enum cli_exit print(struct removal *removal) {
     if (is_ok) {
         fputs(buf_text(&sql), cli->out);
         if (strcmp(count_dropped(removal), "0") != 0)
-            cli_note(cli, "warning: %s cancelled or dismissed transfers stay unpaid; 'leasectl transfer ls' names them",
+            cli_note(cli,
+                     "warning: %s cancelled or dismissed transfers stay unpaid; see 'leasectl transfer count KIND/JOB'",
                      count_dropped(removal));
         fprintf(cli->err, "After the script, tell the coordinator to expect nothing more of this application:%s\n",
                 buf_text(&commands));
