@@ -61,8 +61,8 @@ static bool check(struct removal *removal, const char *cause, const char *remedy
 }
 
 #define PAY_FIRST                                                                                                      \
-    "wait until it is sent, or follow 'leasectl stuck'. If nobody is to be paid, cancel it, or dismiss it if it has "  \
-    "failed"
+    "wait until it is sent, or follow 'leasectl stuck'; 'leasectl transfer ls KIND/JOB/PERIOD' lists the others. If "  \
+    "nobody is to be paid, cancel it, or dismiss it if it has failed"
 #define SHARED                                                                                                         \
     "if that is this application's, add it to the file. Another application needs the set-up, so then remove only "    \
     "your guards, with 'leasectl guard remove'"
@@ -154,6 +154,10 @@ static bool check_outbox(struct removal *removal) {
                 table);
     buf_appendf(&open, "SELECT MIN(name) FROM %s WHERE serial > 0 OR POSITION(CONCAT(',', kind, ',') IN '%s') = 0",
                 table, buf_text(&files));
+    /* A held transfer keeps its waiting row after a cancel. check_coordinator() refuses those that are still owed. */
+    if (json_array_size(removal->unsent) > 0)
+        buf_append_text(
+            &open, " AND name NOT IN (SELECT CONCAT(run, '/', payee) FROM leasehold_transfer WHERE state = 'held')");
     bool is_ok = check(removal, "a file is in quarantine",
                        "let the worker purge it; docs/operating/removal.md says how to end the quarantine early",
                        buf_text(&quarantined)) &&

@@ -296,6 +296,30 @@ def test_removal__waits_for_a_period_that_is_not_approved(old, bank):
     old.app.load(removal().check(YES).out)
 
 
+def test_removal__waits_for_held_transfers_until_they_are_cancelled(old, bank):
+    def removal():
+        return old.ctl("apply", old.file, "--print-removal")
+
+    job = f"royalties-{secrets.token_hex(3)}"
+    period = f"transfers/settlement/{job}/2026-06"
+    old.app.query("INSERT INTO on_hold VALUES ('ann'), ('bo')")
+    bank.fate = lambda _reference: "ok"
+    payer = old.payer("driver", bank)
+    old.forward()
+    payer.work("transfers", "no")
+    assert payer.compute(job, "2026-06", {"seal": ["payee", "amount"]}) == "finished"
+    assert payer.release("send", "2026-06", job, "transfers", "*") == "finished"
+    eventually(lambda: len(old.app.keys()) == len(old.app.keys("payload LIKE '%held%'")) == 2, 60)
+    assert f"a transfer is unpaid: {period}/ann (held), and 1 more" in removal().check(NO).err
+    old.ctl("cancel", f"{period}/ann", *WHO).check(YES)
+    assert f"a transfer is unpaid: {period}/bo (held)\n" in removal().check(NO).err
+    old.ctl("cancel", f"{period}/bo", *WHO).check(YES)
+    printed = removal().check(YES)
+    assert "2 cancelled or dismissed transfers stay unpaid" in printed.err
+    payer.stop()
+    old.app.load(printed.out)
+
+
 @pytest.mark.parametrize("client", ["driver", "java"])
 def test_removal_and_a_new_set_up__pay_nothing_again(old, bank, client):
     def pay(period):
