@@ -23,7 +23,7 @@ static const struct argument_option options[] = {
     {"plan", 0, NULL, "the same as 'migrate plan'"},
     {"validate", 0, NULL, "the same as 'migrate validate'"},
     {"sql-dir", 0, "DIR", "use the files in this directory instead of the built-in ones"},
-    {"wait", 'w', "SECONDS", "how long to wait for the server to accept connections, and for a transaction that holds a lock (at least 60)"},
+    {"wait", 'w', "SECONDS", "how long to wait for the server to accept connections, and for a lock (then at least 60)"},
     {"beside-coordinators", 0, NULL, "also apply files that need coordinators stopped; running ones may fail"},
     {0},
 };
@@ -313,6 +313,20 @@ static void show_progress(void *cli, const char *text) {
     cli_note(cli, "%s", text);
 }
 
+/* Without coordinators, the wait has no end. So it is left to the server if the session or a file sets a lock_timeout. */
+static bool await_holders_when_stopped(struct migrate *migrate, struct error *error) {
+    bool has_timeout = false;
+    if (!ask_flag(migrate->db, "setup/has_lock_timeout", &has_timeout, error))
+        return false;
+    for (size_t i = 0; i < migrate->plan.count; i++) {
+        const struct migration_step *step = &migrate->plan.steps[i];
+        if (is_due(step) && !step->file->is_repeatable && strstr(step->file->text, "lock_timeout") != NULL)
+            has_timeout = true;
+    }
+    const struct lock_wait unbounded = {buf_text(&migrate->scripts), false, INT64_MAX};
+    return has_timeout || lock_holders_await(migrate->cli, migrate->db, &unbounded, error);
+}
+
 static bool apply_all(struct migrate *migrate, struct error *error) {
     if (migrate->history.count > 0) /* a new database has nothing that takes time */
         db_set_info_handler(migrate->db, show_progress, migrate->cli);
@@ -321,8 +335,7 @@ static bool apply_all(struct migrate *migrate, struct error *error) {
             buf_appendf(&migrate->scripts, "%s\n", migrate->plan.steps[i].file->text);
     if (migrate->is_rolling)
         return apply_rolling(migrate, error);
-    const struct lock_wait unbounded = {buf_text(&migrate->scripts), false, INT64_MAX};
-    if (migrate->history.count > 0 && migrate->plan.pending > 0 && !lock_holders_await(migrate->cli, migrate->db, &unbounded, error))
+    if (migrate->history.count > 0 && migrate->plan.pending > 0 && !await_holders_when_stopped(migrate, error))
         return false;
     for (size_t i = 0; i < migrate->plan.count; i++)
         if (is_due(&migrate->plan.steps[i]) && !apply_steps(migrate, &migrate->plan.steps[i], 1, error))

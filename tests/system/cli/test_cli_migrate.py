@@ -326,6 +326,9 @@ def test_a_locked_table_is_temporary(bare_place, migrate, files):
     connection.autocommit = False
     connection.cursor().execute("LOCK TABLE lease.one IN ACCESS SHARE MODE")
     assert migrate("--sql-dir", files.path).code == TEMPORARY
+    files.write("V3__three.sql", "ALTER TABLE lease.one ADD b int;\n")
+    bare_place.database.query(f"ALTER DATABASE {bare_place.database.name} SET lock_timeout = '100ms'")
+    assert migrate("--sql-dir", files.path).code == TEMPORARY
     connection.close()
     migrate("--sql-dir", files.path).check(YES)
 
