@@ -57,8 +57,8 @@ CREATE OR REPLACE VIEW lease.periods AS
 COMMENT ON VIEW lease.periods IS 'The periods of jobs that have begun or are due, also after their leases were purged.';
 
 -- The names to ask lease.periods for, so that it does not read a job's whole history: the last p_limit before the period
--- p_before, and those that may be open. Kind and period may be NULL.
-CREATE OR REPLACE FUNCTION lease.latest_periods(p_kind text, p_job text, p_before text, p_limit bigint) RETURNS text[]
+-- p_before, and those that may be open, but only the last p_owed of those that are owed. Kind and period may be NULL.
+CREATE OR REPLACE FUNCTION lease.latest_periods(p_kind text, p_job text, p_before text, p_limit bigint, p_owed bigint) RETURNS text[]
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET jit = off AS $$
 BEGIN
@@ -66,7 +66,9 @@ BEGIN
     (SELECT h.lease FROM lease.period_history h
       WHERE h.job = p_job AND h.kind = coalesce(p_kind, h.kind) AND h.lease < coalesce(p_job || '/' || p_before, chr(1114111))
       ORDER BY h.lease DESC LIMIT p_limit)
-    UNION SELECT o.lease FROM lease.owed_periods o WHERE o.job = p_job
+    UNION (SELECT o.lease FROM lease.owed_periods o
+            WHERE o.job = p_job AND o.kind = coalesce(p_kind, o.kind) AND (p_before IS NULL OR o.lease < p_job || '/' || p_before)
+            ORDER BY o.lease DESC LIMIT p_owed)
     UNION SELECT j.lease FROM lease.jobs j WHERE j.job = p_job
     UNION SELECT r.lease FROM lease.period_report r WHERE r.job = p_job
     UNION SELECT r.lease FROM lease.refused_start r WHERE r.job = p_job

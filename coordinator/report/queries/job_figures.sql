@@ -2,7 +2,7 @@
 -- Of the last finished periods: the duration in ms, and the first five totals and row counts that are numbers.
 WITH last AS (
   SELECT * FROM lease.periods WHERE kind = $1::text AND job = $2::text AND state IN ('finished', 'sending', 'doubted', 'late_change')
-     AND lease = ANY ((SELECT lease.latest_periods($1, $2, NULL, $3::text::bigint))::text[])
+     AND lease = ANY ((SELECT lease.latest_periods($1, $2, NULL, $3::text::bigint, 0))::text[])
    ORDER BY period DESC LIMIT $3::text::bigint),
 figure (place, title, period, value) AS (
   SELECT 0, 'Duration', period, floor(extract(epoch FROM duration) * 1000)::text FROM last
