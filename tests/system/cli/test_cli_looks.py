@@ -407,7 +407,8 @@ def test_the_kinds_that_top_counts_are_as_the_schema_says(troubled):
     names = [name for name, _ in columns_of_reports()["kinds"]]
     query = (ROOT / "coordinator/report/queries/kinds.sql").read_text().replace("$1", "100")
     rows = [{name: value if name == "kind" else int(value) for name, value in zip(names, row) if value is not None} for row in troubled.database.query(query)]
-    assert fitting("kinds", rows) == [{"kind": "cleanup", "held": 1, "lapsed": 1, "unfenced": 7, "dead": 1}, {"kind": "settlement", "free": 2}]
+    assert fitting("kinds", rows) == [{"kind": "cleanup", "held": 1, "lapsed": 1, "unfenced": 7, "dead": 1, "needs_operator": 1},
+                                      {"kind": "settlement", "free": 2}]
 
 
 def test_wide_and_tsv_have_what_json_has(troubled, troubled_reader):
