@@ -45,6 +45,9 @@ def fixture_guarded(server):
         databases.append(database := server.create_database("lease_app"))
         database.query(guard.read_text(encoding="utf-8"))
         database.query(TABLES)
+        # Whether an update meets a duplicate key depends on the order of its rows, which only an index fixes.
+        for setting in "enable_seqscan", "enable_bitmapscan", "jit":
+            database.query(f"ALTER DATABASE {database.name} SET {setting} = off")
         return database
 
     yield make

@@ -203,7 +203,9 @@ def test_job_page__has_every_day_and_follows_progress(browser, console, stage):
     browser.press_enter_on("#now tr:nth-child(2) summary")
     browser.press_enter_on("#now tr:nth-child(2) .copy")
     browser.driver.execute_cdp_cmd("Browser.grantPermissions", {"permissions": ["clipboardReadWrite"]})
-    command = f"leasectl dismiss settlement/royalties/{NAMES[CHANGED]} --actor NAME --reason TEXT"
+    (change,) = stage.place.ctl_json("stuck", "--problem", "late_change")
+    command = change["choices"][0]["command"]
+    assert f" settlement/royalties/{NAMES[CHANGED]} " in command
     eventually(lambda: browser.run("return navigator.clipboard.readText()") == command)
     browser.run("arguments[0].focus()", browser.all(".days a")[REDONE[0]])
     browser.driver.switch_to.active_element.click()

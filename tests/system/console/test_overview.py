@@ -6,7 +6,6 @@ import json
 import os
 
 import pytest
-from selenium.webdriver.common.by import By
 
 import harness
 import rules
@@ -33,12 +32,19 @@ PAGES = {
     "blocked": BLOCKED,
     "backlog": "/job?kind=settlement&job=streams",
 }
+# One script reads them all, because the page may replace its elements between two calls.
+GROUP_COUNTS = """
+return [...document.querySelectorAll('.group')].map(one => [one.id, one.querySelector('.count').innerText])"""
 ITEMS = """
 INSERT INTO lease.lease (kind, lease, state, ready_at)
   SELECT 'cleanup', 'file-' || i, 'ready', now() - interval '7 minutes' FROM generate_series(1, 1240) i;
 INSERT INTO lease.lease (kind, lease, state, fence, ended_at)
   SELECT 'delivery', 'mail-' || i, CASE WHEN i <= 3 THEN 'dead' ELSE 'finished' END, nextval('lease.fence'), now()
     FROM generate_series(1, 5310) i"""
+
+
+def texts_of(browser, selector):
+    return browser.run("return [...document.querySelectorAll(arguments[0])].map(one => one.innerText)", selector)
 
 
 def report(name, **fields):
@@ -100,12 +106,12 @@ def test_overview__tells_all_on_the_first_screen(browser, console):
     eventually(lambda: "polygon" in (page := console.ask("/").text) and "1240 ready" in page, 60, "it is current")
     browser.look()
     browser.open(console.url("/"))
-    verdicts = [one.text for one in browser.all(".verdict")]
+    verdicts = texts_of(browser, ".verdict")
     assert verdicts == ["Commands are decided", f"{FAILING + 5} are late or in trouble", "1240 ready, 0 held, 3 dead"]
-    late = [one.text.split("\n") for one in browser.all(".late-jobs li")]
+    late = [text.split("\n") for text in texts_of(browser, ".late-jobs li")]
     assert [one[:2] for one in late[:2]] == [["settlement/streams", "owed"], ["settlement/royalties", "owed"]]
     assert (late[0][2].split(", ")[1], late[1][2].split(", ")[1]) == ("31+ periods", "4 periods")
-    counts = {one.get_attribute("id"): one.find_element(By.CLASS_NAME, "count").text for one in browser.all(".group")}
+    counts = dict(browser.run(GROUP_COUNTS))
     assert counts.items() >= {"failed": str(FAILING), "blocked": "1", "unknown_zone": "1", "owed": "35+"}.items()
     assert browser.run("return document.querySelector('#dead').getBoundingClientRect().bottom") <= WIDE[1]
     assert "leasectl" not in browser.text("main") and "was refused" not in browser.text("main")
