@@ -54,8 +54,17 @@ class Search:
             for experiment in self.experiments:
                 self._apply(experiment, self.chance.choice(EVENTS))
             self._pass(between)
+        self._end_doubts_about_rewritten_files()
         self._pass("report"), self._pass("purge")
         self._check_the_rest()
+
+    def _end_doubts_about_rewritten_files(self):
+        """While a file is kept for a row whose new name opens nothing, its earlier content stays in the quarantine."""
+        for experiment in self.experiments:
+            for row, name in list(experiment.only_copies.items()):
+                if self.contents.get(name) in self.rewritten:
+                    self.site.call("drop", row)
+                    del experiment.rows[row], experiment.only_copies[row]
 
     def _fill(self):
         site, chance = self.site, self.chance
