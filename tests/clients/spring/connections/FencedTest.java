@@ -27,7 +27,7 @@ import org.springframework.orm.jpa.SharedEntityManagerCreator;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** Payouts into a fenced table, whose trigger refuses the rows of a run that is not live. */
-class FencedTest extends Site {
+class FencedTest extends SharedApplication {
     private static final String INSERT = "INSERT INTO fenced (name, fence) VALUES (?, ?)";
 
     @Entity

@@ -38,7 +38,7 @@ import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** The client leaves the application's pools, routing and sessions as they are, and reads what the work reads. */
-class PoolsTest extends Site {
+class PoolsTest extends SharedApplication {
     private static final String WATCH = "SELECT rate FROM fx";
     private static final JdbcTemplate TENANT = new JdbcTemplate(new DriverManagerDataSource(TENANT_URL));
     /** A schema beside the guarded one, whose fx has another rate. */

@@ -33,7 +33,7 @@ import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.util.SerializationUtils;
 
 /** Routes by which a cancelled holder might write, although it has not heard of the cancel. */
-class RoutesTest extends Site {
+class RoutesTest extends SharedApplication {
     /** new Permit("settlement", "june", 7, new UUID(0, 1), 1), as release 0.3.0 serialized it. */
     private static final String STORED = """
             rO0ABXNyABBsZWFzZWhvbGQuUGVybWl0AAAAAAAAAAACAAVKAAVmZW5jZUoACmdlbmVyYXRpb25MAAdjbGFpbUlkdAAQTGphdmEv

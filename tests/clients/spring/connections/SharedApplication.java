@@ -21,7 +21,7 @@ import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
 /** The application's database as test_spring_connections.py has set it up, and its operator. */
-abstract class Site {
+abstract class SharedApplication {
     static final String URL = System.getenv("DATABASE");
     /** Another database, with the same tables and no guard. */
     static final String TENANT_URL = System.getenv("TENANT_DATABASE");
