@@ -95,8 +95,10 @@ bool intake_attend(struct intake *intake, struct error *error) {
         row++;
     if (row == db_rows(stalled))
         intake->rejoin_wait_ms = 0;
-    bool is_good =
-        row == db_rows(stalled) || intake_now_ms() < intake->rejoin_at_ms || rejoin(intake, stalled, row, error);
+    /* One look can mislead, if the broker answers late or a transaction has only just ended. */
+    bool is_confirmed = intake->has_seen_stall && row < db_rows(stalled);
+    intake->has_seen_stall = row < db_rows(stalled);
+    bool is_good = !is_confirmed || intake_now_ms() < intake->rejoin_at_ms || rejoin(intake, stalled, row, error);
     db_result_free(stalled);
     return is_good;
 }

@@ -31,6 +31,7 @@ struct intake {
     bool is_kafka_failing;
     int64_t publish_at_ms, probe_at_ms, compare_at_ms, attend_at_ms;
     int64_t rejoin_at_ms, rejoin_wait_ms; /* the earliest next one, and the wait that led to it; 0: nothing is stalled */
+    bool has_seen_stall; /* The last look found a stall that a rejoin may end. */
     size_t comparing;         /* records that the reader is to bring */
     int64_t turned_ms; /* wall clock, at the beginning of this turn */
     _Atomic bool is_stopping;
