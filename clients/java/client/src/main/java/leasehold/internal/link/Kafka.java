@@ -1,5 +1,6 @@
 package leasehold.internal.link;
 
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -10,9 +11,11 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.config.ConfigDef;
 import org.apache.kafka.common.errors.AuthenticationException;
 import org.apache.kafka.common.errors.AuthorizationException;
 import org.apache.kafka.common.errors.InvalidTopicException;
+import org.apache.kafka.common.utils.Utils;
 
 /** Creates Kafka clients from the user's properties and those that the protocol fixes. */
 public class Kafka implements Transport {
@@ -35,6 +38,15 @@ public class Kafka implements Transport {
     private final Map<String, Object> properties;
     private final OutageLog outages = new OutageLog();
     private KafkaConsumer<String, byte[]> prober;
+
+    /** No broker's name resolves, as on a laptop outside the company's network. Trying again may help. */
+    static final class UnresolvedException extends KafkaException {
+        private static final long serialVersionUID = 1;
+
+        UnresolvedException(String message) {
+            super(message);
+        }
+    }
 
     public Kafka(Map<String, Object> properties, String prefix) {
         for (String key : properties.keySet()) {
@@ -76,11 +88,13 @@ public class Kafka implements Transport {
     }
 
     KafkaProducer<String, byte[]> producer() {
+        requireAddress();
         return outages.attachTo(QuietClients.producer(merge(Map.of("linger.ms", 0), PRODUCER)));
     }
 
     @Override
     public KafkaConsumer<String, byte[]> consumer(String reset) {
+        requireAddress();
         Map<String, Object> defaults = Map.of("fetch.max.wait.ms", 100, "auto.offset.reset", reset);
         return outages.attachTo(QuietClients.consumer(merge(defaults, CONSUMER)));
     }
@@ -96,6 +110,23 @@ public class Kafka implements Transport {
         } catch (AuthenticationException | AuthorizationException | InvalidTopicException error) {
             throw new LeaseException("cannot use topic " + topic + ": " + error.getMessage(), error);
         }
+    }
+
+    /** Kafka's constructors take this outage for an invalid setting, and log it at each attempt. */
+    private void requireAddress() {
+        String key = "bootstrap.servers";
+        var brokers = (List<?>) ConfigDef.parseType(key, properties.getOrDefault(key, ""), ConfigDef.Type.LIST);
+        if (!brokers.isEmpty() && brokers.stream().map(Object::toString).allMatch(Kafka::isUnresolved)) {
+            String cause = "no broker's name resolves: " + brokers;
+            outages.note(cause);
+            throw new UnresolvedException(cause);
+        }
+    }
+
+    /** False for a malformed address, so that Kafka's constructor refuses it. */
+    private static boolean isUnresolved(String broker) {
+        String host = Utils.getHost(broker);
+        return host != null && new InetSocketAddress(host, 0).isUnresolved();
     }
 
     private Map<String, Object> merge(Map<String, Object> defaults, Map<String, Object> fixed) {

@@ -9,11 +9,13 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -33,25 +35,31 @@ final class KafkaChannel implements Transport.Channel {
     // How long an unused partition stays assigned, because assigning it again costs a round trip.
     private static final long IDLE_MS = 10000;
 
-    private final KafkaConsumer<String, byte[]> consumer;
-    // A broker answers one connection's requests in order, so a lookup on the consumer would wait out its fetch.
-    private final KafkaConsumer<String, byte[]> lookups;
-    private final KafkaProducer<String, byte[]> producer;
+    private final Kafka kafka;
     private final String grants;
     private final String results;
     private final String holder;
     private final Map<String, Integer> partitions = new ConcurrentHashMap<>();
     private final Map<TopicPartition, Long> used = new ConcurrentHashMap<>();
+    // The three clients are null until the name of a broker has resolved.
+    private volatile KafkaConsumer<String, byte[]> consumer;
+    // A broker answers one connection's requests in order, so a lookup on the consumer would wait out its fetch.
+    private volatile KafkaConsumer<String, byte[]> lookups;
+    private volatile KafkaProducer<String, byte[]> producer;
     private volatile Thread reader;
+    private boolean hasStoppedSending;
     private long lastGrant;
 
     KafkaChannel(Kafka kafka, String holder) {
-        this.consumer = kafka.consumer("latest");
-        this.lookups = kafka.consumer("latest");
-        this.producer = kafka.producer();
+        this.kafka = kafka;
         this.grants = kafka.prefix + "lease.grants";
         this.results = kafka.prefix + "lease.results";
         this.holder = holder;
+        try {
+            openClients();
+        } catch (Kafka.UnresolvedException outage) {
+            Link.LOG.debug("{} will connect later", holder, outage);
+        }
     }
 
     @Override
@@ -73,6 +81,7 @@ final class KafkaChannel implements Transport.Channel {
     /** Checks a command's topic and fixes the read positions, so that its result cannot be missed. */
     @Override
     public void follow(String topic, String subject) {
+        openClients();
         for (String name : List.of(grants, results, topic)) {
             partitions.computeIfAbsent(name, absent -> Kafka.countPartitions(lookups, name, QUERY));
         }
@@ -130,19 +139,43 @@ final class KafkaChannel implements Transport.Channel {
     /** Ends the current or the next {@link #poll} early. Any thread. */
     @Override
     public void wake() {
-        consumer.wakeup();
+        if (consumer != null) {
+            consumer.wakeup();
+        }
         LockSupport.unpark(reader);
     }
 
     @Override
     public void stopReading() {
-        lookups.close();
-        consumer.close();
+        Stream.of(lookups, consumer).filter(Objects::nonNull).forEach(KafkaConsumer::close);
     }
 
     @Override
-    public void stopSending() {
-        producer.close(Duration.ZERO);
+    public synchronized void stopSending() {
+        hasStoppedSending = true;
+        if (producer != null) {
+            producer.close(Duration.ZERO);
+        }
+    }
+
+    private void openClients() {
+        if (consumer == null) {
+            consumer = kafka.consumer("latest");
+        }
+        if (lookups == null) {
+            lookups = kafka.consumer("latest");
+        }
+        if (producer == null) {
+            keep(kafka.producer());
+        }
+    }
+
+    /** The link does not wait for a slow name server, so it may have been closed meanwhile. */
+    private synchronized void keep(KafkaProducer<String, byte[]> opened) {
+        producer = opened;
+        if (hasStoppedSending) {
+            stopSending();
+        }
     }
 
     private ConsumerRecords<String, byte[]> fetch() {

@@ -192,12 +192,12 @@ public final class Link {
         return isStopping.getAsBoolean() && (command.isOfJob || isCutOff) && now() - command.askedAt >= STOPPING_MS;
     }
 
-    /** A scheduler logs each failed call of a job, so only the first in an outage of Kafka has a stack trace. */
+    /** A scheduler logs each failed call, so only the first in an outage of Kafka has a stack trace. */
     private UnansweredException unanswered(Command command) {
         String cause = command.deliveries > 0 ? "is a coordinator running?" : "Kafka is unavailable: " + kafkaError;
         var error = new UnansweredException("no result for " + command.type + " " + command.subject + " within "
                 + timeoutMs + " ms; " + (isClosed ? "the client is closed" : cause));
-        if (command.isOfJob && command.deliveries == 0) {
+        if ((command.isOfJob || command.isStart()) && command.deliveries == 0) {
             if (hasTracedOutage) {
                 error.setStackTrace(new StackTraceElement[0]);
             }

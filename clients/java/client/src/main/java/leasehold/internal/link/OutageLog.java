@@ -106,7 +106,7 @@ final class OutageLog {
         return true;
     }
 
-    private synchronized void note(String cause) {
+    synchronized void note(String cause) {
         long silenceMs = Link.now() - loggedAt;
         if (silenceMs < REPEAT_MS) {
             return;
