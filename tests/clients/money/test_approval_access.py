@@ -23,7 +23,7 @@ def test_django(tmp_path):
     project = copy_example(tmp_path)
     checks = shutil.copy(SOURCES / "admin_checks.py", project / "shop/tests")
     pytest = [*python(), "-m", "pytest", "-q", "-p", "leasehold.testing._plugin", checks]
-    assert "5 passed" in run(pytest, env={"SHOP_DATABASE": "sqlite3:///shop", "PYTEST_ADDOPTS": ""}, cwd=project)
+    assert "6 passed" in run(pytest, env={"SHOP_DATABASE": "sqlite3:///shop", "PYTEST_ADDOPTS": ""}, cwd=project)
 
 
 def test_spring(tmp_path):

@@ -156,6 +156,7 @@ PAGE_NO_PERIODS = Message(None, "The job {0} has finished no period in this data
 PAGE_UNFINISHED = Message(None, "The period has not finished, so it has no amounts to approve. Come back after the job's next call. If it is overdue, ask an operator to run 'leasectl stuck'.")
 PAGE_CLOSED = Message(None, "An operator has closed the period, as paid elsewhere or abandoned. It has nothing to approve.")
 PAGE_UNSENDABLE = Message(None, "The period cannot be approved or listed: {0}. Ask an operator to follow 'leasectl explain unsendable'.")
+PAGE_FAILED = Message(None, "Show this error to an operator: {0}")
 PAGE_NAME_FAILED = Message(None, "Name unavailable: see the application's log")
 PAGE_SEAL_CHANGED = Message(None, "The amounts have changed since you opened the page. Read the list again.")
 PAGE_PREVIOUS_UNKNOWN = Message(None, "The totals of {0} are not shown, because its payouts cannot be read or match no seal.")

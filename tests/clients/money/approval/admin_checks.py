@@ -7,6 +7,7 @@ import pytest
 from django.contrib import admin
 from django.contrib.auth.models import Permission, User
 from django.core.exceptions import ImproperlyConfigured
+from django.db import connection
 from django.test import Client
 from shop.admin import RoyaltiesAdmin
 from shop.jobs import settle_royalties
@@ -58,6 +59,17 @@ def test_page__lets_only_the_named_permission_approve_the_seal_that_it_shows(lea
     assert "Approved by ann" in ann.post(PAGE, form, follow=True).text
     assert "Approved by ann" in logged_in("di", "view_group").post(PAGE, form, follow=True).text
     assert form["seal"] in ann.get("/admin/shop/approval/").text
+
+
+@pytest.mark.django_db(transaction=True)
+def test_page__names_a_database_error(leasehold_kit):
+    leasehold_kit.set_time(datetime.fromisoformat("2026-07-02T00:00+09:00"))
+    settle_royalties()
+    with connection.cursor() as cursor:
+        cursor.execute("ALTER TABLE shop_payout RENAME TO renamed")
+        shown = logged_in("ann", "add_approval").get(PAGE)
+        cursor.execute("ALTER TABLE renamed RENAME TO shop_payout")
+    assert shown.status_code == 500 and "Show this error to an operator: no such table" in shown.text
 
 
 def test_setting__disables_the_jobs_own_client(settings):

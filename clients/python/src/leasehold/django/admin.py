@@ -9,12 +9,13 @@ from uuid import UUID
 from django.apps import apps
 from django.contrib import admin
 from django.core.exceptions import ImproperlyConfigured, PermissionDenied
-from django.db import transaction
+from django.db import DatabaseError, router, transaction
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.shortcuts import render
 
 from .. import _messages as messages
 from .._errors import LeaseError
+from .._link.kafka import log
 from .._money.review import Review
 from .._money.sealed_list import SealedList
 from .._money.sealed_periods import SealedPeriods
@@ -75,6 +76,14 @@ class ApprovalAdmin(admin.ModelAdmin):  # type: ignore[misc]
     def add_view(self, request: HttpRequest, form_url: str = "", extra_context: object = None) -> HttpResponse:
         if not self.has_add_permission(request):
             raise PermissionDenied
+        try:
+            return self._answer(request)
+        except DatabaseError as error:
+            log.exception("the approval page of %s has failed", self.job)
+            shown = {"title": f"Payouts of {self.job}", "error": messages.PAGE_FAILED(error)}
+            return self._respond(request, HTTPStatus.INTERNAL_SERVER_ERROR, shown)
+
+    def _answer(self, request: HttpRequest) -> HttpResponse:
         periods = SealedPeriods(self.database, f"{self.kind}/{self.job}")
         period = request.GET.get("period") or periods.latest
         try:
@@ -121,7 +130,8 @@ class ApprovalAdmin(admin.ModelAdmin):  # type: ignore[misc]
     def _review(self, sealed: SealedList) -> Review:
         def find_names(payees: list[str]) -> Mapping[Any, Any]:
             """On MySQL and SQLite, Django stores a UUID without its hyphens, so that is the sealed payee."""
-            with transaction.atomic(using=self.database):  # A failed query must not end the request's transaction.
+            # A failed query must end neither of the transactions that the page still needs.
+            with transaction.atomic(using=self.database), transaction.atomic(using=router.db_for_read(self.model)):
                 names = dict(self.payee_names(payees))
             return names | {key.hex: name for key, name in names.items() if isinstance(key, UUID)}
 
@@ -145,12 +155,12 @@ class ApprovalAdmin(admin.ModelAdmin):  # type: ignore[misc]
     ) -> HttpResponse:
         seals = periods.seals_around(period)
         approved = set(self.model._default_manager.filter(seal__in=seals.values()).values_list("seal", flat=True))
-        context = {
-            **self.admin_site.each_context(request),
-            **shown,
-            "title": f"Payouts of {self.job} {period}",
-            "periods": [(name, seal in approved) for name, seal in seals.items()],
-        }
+        shown["title"] = f"Payouts of {self.job} {period}"
+        shown["periods"] = [(name, seal in approved) for name, seal in seals.items()]
+        return self._respond(request, status, shown)
+
+    def _respond(self, request: HttpRequest, status: HTTPStatus, shown: Mapping[str, object]) -> HttpResponse:
+        context = {**self.admin_site.each_context(request), **shown}
         request.current_app = self.admin_site.name
         response = render(request, "leasehold/approval.html", context, status=status)
         response["X-Frame-Options"] = "DENY"

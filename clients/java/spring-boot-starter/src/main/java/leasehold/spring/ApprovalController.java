@@ -7,6 +7,7 @@ import java.util.List;
 import leasehold.JobCall;
 import leasehold.LeaseException;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Messages;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.http.HttpStatus;
 import org.springframework.security.access.AccessDeniedException;
@@ -67,7 +68,7 @@ record ApprovalController(ApprovalPage page, JobCall job, RoleHierarchy roles) {
             new ApprovalRequest(page, job.sealedPeriods(), request, response).answer(user.getName());
         } catch (LeaseException error) {
             Link.LOG.error("the approval page of {} has failed", page.job, error);
-            new ApprovalHtml("Payouts of " + page.job).error("Show this error to an operator: " + error.getMessage())
+            new ApprovalHtml("Payouts of " + page.job).error(Messages.PAGE_FAILED.of(error.getMessage()))
                     .send(response, HttpStatus.INTERNAL_SERVER_ERROR);
         }
     }

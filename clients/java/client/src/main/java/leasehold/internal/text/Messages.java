@@ -148,6 +148,7 @@ public interface Messages {
     Message PAGE_UNFINISHED = new Message(null, "The period has not finished, so it has no amounts to approve. Come back after the job's next call. If it is overdue, ask an operator to run 'leasectl stuck'.");
     Message PAGE_CLOSED = new Message(null, "An operator has closed the period, as paid elsewhere or abandoned. It has nothing to approve.");
     Message PAGE_UNSENDABLE = new Message(null, "The period cannot be approved or listed: {0}. Ask an operator to follow 'leasectl explain unsendable'.");
+    Message PAGE_FAILED = new Message(null, "Show this error to an operator: {0}");
     Message PAGE_NAME_FAILED = new Message(null, "Name unavailable: see the application's log");
     Message PAGE_SEAL_CHANGED = new Message(null, "The amounts have changed since you opened the page. Read the list again.");
     Message PAGE_PREVIOUS_UNKNOWN = new Message(null, "The totals of {0} are not shown, because its payouts cannot be read or match no seal.");
