@@ -106,6 +106,7 @@ def test_disabled__runs_no_job_and_opens_no_connection_but_fills_the_outbox(own_
             start(shop, f"runserver --noreload 127.0.0.1:{shop.port}", no_kafka, **settings)
             workers = start(shop, "leasehold_workers", no_kafka, **settings)
             assert workers.wait() == 1 and "Leasehold is disabled" in workers.log_tail(1)
+            assert "serving" not in workers.log.read_text()
         picture = f"{shop.url}/sellers/1/picture"
         shop.wait_for(lambda: request("PUT", picture, b"a picture", "image/png")[0], "the application listens")
         request("DELETE", picture)

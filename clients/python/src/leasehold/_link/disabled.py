@@ -27,6 +27,11 @@ def is_enabled(argument: bool | None) -> bool:
     return _VALUES[str(value).lower()]
 
 
+def require_enabled(argument: bool | None) -> None:
+    if not is_enabled(argument):
+        raise LeaseError(messages.DISABLED(SETTING))
+
+
 class DisabledLink(Link):
     """Opens no connection, and fails each command at once."""
 

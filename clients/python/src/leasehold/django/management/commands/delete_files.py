@@ -7,6 +7,7 @@ from django.conf import settings
 from django.core.management import CommandError
 
 from leasehold import Client, Deleter, LeaseError
+from leasehold._link.disabled import require_enabled
 from leasehold.django.management import FileCommand
 
 
@@ -19,9 +20,11 @@ class Command(FileCommand):
         parser.add_argument("--until-idle", type=float, metavar="SECONDS", help="exit after so long without work")
 
     def run(self, kind: str, handler: Deleter, options: dict[str, Any]) -> None:
-        handler._test_store(kind)
+        client_options = getattr(settings, "LEASEHOLD_CLIENT", {})
         try:
-            with Client(**getattr(settings, "LEASEHOLD_CLIENT", {})) as client:
+            require_enabled(client_options.get("enabled"))
+            handler._test_store(kind)
+            with Client(**client_options) as client:
                 worker = client.worker(kind, handler, concurrency=options["concurrency"])
                 worker.serve(until_idle=options["until_idle"])
         except LeaseError as error:

@@ -10,6 +10,7 @@ from django.core.management import BaseCommand, CommandError
 from django.utils.module_loading import import_string
 
 from leasehold import Client, Deleter, LeaseError
+from leasehold._link.disabled import require_enabled
 from leasehold._worker import serve_all
 from leasehold.django import _files, deleter
 
@@ -34,11 +35,13 @@ class Command(BaseCommand):  # type: ignore[misc]
         if unknown := set(options["kinds"]) - set(handlers):
             raise CommandError(f"no handler has the kind {min(unknown)}; there are {', '.join(sorted(handlers))}")
         chosen = {kind: handlers[kind]() for kind in options["kinds"] or handlers}
-        for kind, one in chosen.items():
-            if isinstance(one, Deleter):
-                one._test_store(kind)
+        client_options = getattr(settings, "LEASEHOLD_CLIENT", {})
         try:
-            with Client(**getattr(settings, "LEASEHOLD_CLIENT", {})) as client:
+            require_enabled(client_options.get("enabled"))
+            for kind, one in chosen.items():
+                if isinstance(one, Deleter):
+                    one._test_store(kind)
+            with Client(**client_options) as client:
                 workers = [client.worker(kind, one, concurrency=threads) for kind, one in chosen.items()]
                 self.stdout.write(f"serving {', '.join(chosen)}")
                 serve_all(workers, options["until_idle"])
