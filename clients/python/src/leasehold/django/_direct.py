@@ -2,11 +2,11 @@
 
 import functools
 import logging
+import sys
 from collections.abc import Callable
 from typing import Any
 
 from django.conf import settings
-from django.core.files import File
 from django.db import DatabaseError, connections, router, transaction
 
 from .. import _messages as messages
@@ -20,7 +20,7 @@ from . import _changes, _files, _moves, _recent, _rewrites
 from ._files import intercepts
 from ._names import Names
 from ._unwatched import announced, directly, is_direct
-from ._uploads import drop, is_in_test_without_kit, off_the_loop
+from ._uploads import drop, is_in_test_without_kit, off_the_loop, with_suffix
 
 _told: set[int] = set()
 """The levels at which this process has logged such a deletion."""
@@ -59,30 +59,23 @@ def _save(original: Callable[..., Any], storage: Any, /, *arguments: Any, **opti
     save = functools.partial(_call_directly, original, storage, *arguments, **options)
     if is_direct.get() or not intercepts():
         return save()
-    call = dict(zip(("name", "content"), arguments, strict=False)) | options
-    name = call.get("name") or getattr(call.get("content"), "name", "")
+    call = dict(zip(("name", "content", "max_length"), arguments, strict=False)) | options
+    name = str(call.get("name") or getattr(call.get("content"), "name", ""))
     recent = _recent.current()
-    deletion = recent.find(storage, str(name))
+    deletion = recent.find(storage, name)
     if deletion and off_the_loop(lambda: _rewrites.is_allowed(deletion)):
         saved = off_the_loop(lambda: _rewrites.rewrite(deletion, save))
         recent.forget(deletion)
         return saved
-    size = _size_of(call.get("content"))
-    saved = save()
-    if size is not None:
-        copy = _recent.Save(storage, saved, size)
-        recent.saves.append(copy)
-        if latest := next(reversed(recent.deletions.values()), None):
-            off_the_loop(lambda: _moves.notice(recent, latest, [copy]))
-    return saved
-
-
-def _size_of(content: Any) -> int | None:
-    """Returns None for a stream that does not know its length."""
-    try:
-        return int(File(content).size)
-    except (AttributeError, OSError, TypeError, ValueError):
-        return None
+    if deletion:  # Other rows use the file, and the storage may be one that overwrites.
+        free_name = with_suffix(name, call.get("max_length") or sys.maxsize)
+        options.pop("name", None)
+        save = functools.partial(_call_directly, original, storage, free_name, *arguments[1:], **options)
+    copy = _recent.Save(storage, save())
+    recent.saves.append(copy)
+    if recent.deletions:
+        off_the_loop(lambda: _moves.notice(recent, recent.latest_deletions(), [copy]))
+    return copy.name
 
 
 def _delete(original: Callable[..., Any], storage: Any, /, *arguments: Any, **options: Any) -> Any:
@@ -152,7 +145,7 @@ def _queue(recent: _recent.Recent, field: Any, storage: Any, name: str) -> None:
     if intercepts() and is_key(key) and _files.is_ready(alias):
         deletion = _recent.Deletion(field, alias, storage, _canonical(field, name), key, is_dropped)
         recent.add(deletion)
-        _moves.notice(recent, deletion, list(recent.saves))
+        _moves.notice(recent, [deletion], list(recent.saves))
 
 
 def _is_being_dropped(field: Any, name: str) -> bool:

@@ -6,11 +6,13 @@ The deletion of the original has only queued it. It goes as soon as a commit lea
 import contextlib
 import functools
 import hashlib
+import itertools
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from django.db import connections, models, transaction
+from django.db.models.deletion import Collector
 
 from .._files.alias_cache import AliasCache
 from .._files.aliases import Aliases
@@ -33,47 +35,68 @@ _SURVEYED_FILES_MAX = 10_000
 
 def install() -> None:
     hooks.wrap(models.QuerySet, _update=_update, update=_update)
+    hooks.wrap(Collector, delete=_delete_rows)
 
 
-def notice(recent: Recent, deletion: Deletion, saves: list[Save]) -> None:
-    """Begins to complete the deletion if one of the saves has copied its file to another storage."""
-    elsewhere = {id(save.storage): save.storage for save in saves}
-    elsewhere = {key: other for key, other in elsewhere.items() if not _files.is_same(other, deletion.storage)}
-    for save in reversed(saves):
-        if id(save.storage) in elsewhere and _is_copy(save, deletion):
+def notice(recent: Recent, deletions: list[Deletion], saves: list[Save]) -> None:
+    """Begins to complete each deletion whose file one of the saves has copied to another storage."""
+    is_same: dict[tuple[int, int], bool] = {}
+    for deletion, save in itertools.product(deletions, reversed(saves)):
+        storages = id(deletion.storage), id(save.storage)
+        if storages not in is_same:
+            is_same[storages] = _files.is_same(deletion.storage, save.storage)
+        if not is_same[storages] and deletion not in recent.moves and _is_copy(save, deletion):
             recent.moves.add(deletion)
             _finish_after_commit(recent, deletion.alias)
-            return
 
 
 def _is_copy(save: Save, deletion: Deletion) -> bool:
     try:
-        if deletion.size is None:
-            deletion.size = -1  # A file that cannot be read is not asked for again.
-            deletion.size = deletion.storage.size(deletion.name)
-        return save.size == deletion.size and _digest(save) == _digest(deletion)
+        return _size(save) == _size(deletion) >= 0 and _digest(save) == _digest(deletion)
     except Exception as error:  # Either file may be gone, for which each storage has its own error.
         log.info("%s was not compared with %s: %r", deletion.name, save.name, error)
         return False
 
 
+def _size(stored: Save | Deletion) -> int:
+    if stored.size is None:
+        stored.size = -1  # A file that cannot be read is not asked for again.
+        stored.size = stored.storage.size(stored.name)
+    return stored.size
+
+
 def _digest(stored: Save | Deletion) -> bytes:
-    digest = hashlib.sha256()
-    with stored.storage.open(stored.name) as file:
-        for chunk in file.chunks():
-            digest.update(chunk)
-    return digest.digest()
+    if stored.digest is None:
+        digest = hashlib.sha256()
+        with stored.storage.open(stored.name) as file:
+            for chunk in file.chunks():
+                digest.update(chunk)
+        stored.digest = digest.digest()
+    return stored.digest
 
 
 def _update(original: Callable[..., Any], queryset: Any, /, *arguments: Any, **options: Any) -> Any:
     """The row often learns of the move after the deletion, and may keep the file's name."""
     result = original(queryset, *arguments, **options)
-    if not _files.intercepts():
-        return result
-    recent = _recent.current()
-    for alias in {move.alias for move in recent.moves if issubclass(queryset.model, move.field.model)}:
-        _finish_after_commit(recent, alias)
+    _retry_moves_of([queryset.model])
     return result
+
+
+def _delete_rows(original: Callable[..., Any], collector: Any) -> Any:
+    """The copy may belong to a row of another model, which replaces the original's row."""
+    deleted_models = [*collector.data, *(queryset.model for queryset in collector.fast_deletes)]
+    result = original(collector)
+    _retry_moves_of(deleted_models)
+    return result
+
+
+def _retry_moves_of(changed_models: list[Any]) -> None:
+    if not _files.intercepts():
+        return
+    recent = _recent.current()
+    moves = [move for move in recent.moves if any(issubclass(model, move.field.model) for model in changed_models)]
+    for alias in {move.alias for move in moves}:
+        _finish_after_commit(recent, alias)
 
 
 def _finish_after_commit(recent: Recent, alias: str) -> None:

@@ -4,10 +4,11 @@ A deletion can be one half of a rewrite or of a move. Only the calls around it t
 """
 
 import dataclasses
+import itertools
 import time
 from collections import OrderedDict, deque
 from collections.abc import Callable
-from typing import Any, NamedTuple
+from typing import Any
 
 from asgiref.local import Local
 from django.core.signals import request_finished
@@ -20,7 +21,7 @@ from . import _files
 from ._names import Names
 
 _LIFETIME_S = 3600
-_SAVES_MAX = 1000
+_COMPARED_MAX = 1000  # So many saves or deletions may stand between the two halves of a move.
 _local = Local()
 
 
@@ -36,13 +37,17 @@ class Deletion:
     is_dropped: bool
     """The caller's row has given the name up, so any row that still has it is another user of the file."""
     size: int | None = None
+    digest: bytes | None = None
     called_at: float = dataclasses.field(default_factory=time.monotonic)
 
 
-class Save(NamedTuple):
+@dataclasses.dataclass
+class Save:
     storage: Any
     name: str
-    size: int
+    size: int | None = None
+    """It is asked of the storage when it is needed, because measuring the content could consume a stream."""
+    digest: bytes | None = None
 
 
 class Recent:
@@ -51,7 +56,7 @@ class Recent:
         """By canonical name, oldest first."""
         self.moves: set[Deletion] = set()
         """The deletions whose file the caller has copied to another storage."""
-        self.saves: deque[Save] = deque(maxlen=_SAVES_MAX)
+        self.saves: deque[Save] = deque(maxlen=_COMPARED_MAX)
         self.dropped_keys: set[str] = set()
         """The keys that the latest call of the ORM has dropped."""
 
@@ -66,6 +71,9 @@ class Recent:
             return None
         deletion = self.deletions.get(Names(storage).canonical(name))
         return deletion if deletion and _files.is_same(storage, deletion.storage) else None
+
+    def latest_deletions(self) -> list[Deletion]:
+        return list(itertools.islice(reversed(self.deletions.values()), _COMPARED_MAX))
 
     def forget(self, deletion: Deletion) -> None:
         self.moves.discard(deletion)

@@ -88,13 +88,13 @@ def _generate_filename(original: Callable[..., str], field: Any, instance: Any, 
         return any(outbox.current().has_row(connections[alias], _files.outbox_of(alias).kind, key) for alias in aliases)
 
     try:
-        return _with_suffix(name, field.max_length) if off_the_loop(is_queued) else name
+        return with_suffix(name, field.max_length) if off_the_loop(is_queued) else name
     except (AssertionError, RuntimeError) as refusal:  # Django and pytest raise these in a test without a database.
         log.info("the outbox was not asked about %s: %s", key, refusal)
         return name
 
 
-def _with_suffix(name: str, max_length: int) -> str:
+def with_suffix(name: str, max_length: int) -> str:
     """Adds a random suffix, as Django does. A storage that overwrites would return the name unchanged."""
     folder, slash, base = name.rpartition("/")
     stem, dot, extensions = base.partition(".")

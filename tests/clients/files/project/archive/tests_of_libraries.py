@@ -1,5 +1,7 @@
 """Other code deletes a registered field's files, or a storage has rules of its own for names."""
 
+import gzip
+import io
 import itertools
 import os
 import shutil
@@ -172,6 +174,20 @@ class LibrariesThatRewrite(WithKit):
         default_storage.save("a", ContentFile("new"))
         self.assertEqual(contents()["a"], "text")
 
+    def test_a_storage_that_overwrites_keeps_a_shared_file(self):
+        scans = Scan.file.field.storage
+        scans.save("a", ContentFile("text"))
+        Scan.objects.create(file="a"), Scan.objects.create(file="a").delete()
+        scans.delete("a")
+        saved = scans.save(name="a", content=ContentFile("new"))
+        self.assertEqual(contents(scans), {"a": "text", saved: "new"})
+
+    def test_a_stream_that_cannot_rewind_is_saved_whole(self):
+        download = io.BytesIO(gzip.compress(b"unpacked"))
+        with mock.patch.object(gzip._PaddedFile, "seek", side_effect=io.UnsupportedOperation):
+            default_storage.save("stream", gzip.GzipFile(fileobj=download))
+        self.assertEqual(contents()["stream"], "unpacked")
+
     def test_a_deletion_of_an_earlier_request_or_a_rollback_allows_no_rewrite(self):
         default_storage.delete("a")
         request_finished.send(None)
@@ -208,6 +224,21 @@ class LibrariesThatMove(WithKit):
                 self.assertEqual(stored(), [], order)
         self.work()
         self.assertEqual(len(contents(VAULT)), 12)
+
+    def test_the_original_goes_with_its_row(self):
+        row = public_passport("a")
+        VAULT.save("a", ContentFile("text")), default_storage.delete("a"), row.delete()
+        self.assertEqual(stored(), [])
+
+    def test_several_files_may_be_deleted_before_their_copies_are_saved(self):
+        for name in "ab":
+            default_storage.save(name, ContentFile(name))
+            Passport.objects.create(file=name, is_private=False)
+            default_storage.delete(name)
+        Passport.objects.update(is_private=True)
+        for name in "ab":
+            VAULT.save(name, ContentFile(name))
+        self.assertEqual(stored(), [])
 
     def test_the_original_stays_while_it_is_needed(self):
         rows = {name: public_passport(name) for name in ("changed", "respelled", "rolled back", "shared")}
