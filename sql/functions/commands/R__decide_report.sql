@@ -90,12 +90,12 @@ BEGIN
 END
 $$;
 
--- A period's name without its date, such as acme- for acme-2026-06. NULL unless its digits are a date: 481 and 2026 may be the
+-- A period's name without its date, such as acme- for acme-2026-06. NULL unless its digits are a date: 481 and 2026-47 may be the
 -- numbers of batches, and may and june the names of tenants.
 CREATE OR REPLACE FUNCTION lease.series_of(p_period text) RETURNS text
 LANGUAGE sql IMMUTABLE AS $$
   SELECT nullif(regexp_replace(p_period,
-    '(?<!\d)20\d\d(([-./]|[-./]?[WQH])\d\d?([-./]\d\d?)?|(0[1-9]|1[0-2])([0-3]\d)?)(?!\d)', ''), p_period)
+    '(?<!\d)20\d\d([-./]?(0[1-9]|1[0-2])([-./]?[0-3]\d)?|[-./]?(W[0-5]?\d|Q[1-4]|H[12]))(?!\d)', ''), p_period)
 $$;
 
 -- A job's name belongs to the databases that have attempted its periods, until it is retired. Returns the latest of them if the

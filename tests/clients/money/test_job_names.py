@@ -98,5 +98,6 @@ def test_shards_with_undated_periods__both_pay_and_get_a_notice(month, request, 
 def test_series__is_known_only_of_a_name_with_a_date(place):
     dated = ["2026-06", "2026-06-30", "202606", "20260630", "2026-W07", "2026Q1"]
     undated = ["481", "2026", "12026061", "202613", "batch-2031", "2026-481", "may", "2026_06", "2026년 6월"]
-    expected = dict.fromkeys(dated, "") | dict.fromkeys(undated) | {"shop1-2026-06": "shop1-"}
+    undated += ["2026-47", "2026-7"]
+    expected = dict.fromkeys(dated, "") | dict.fromkeys(undated) | {"shop1-2026-06": "shop1-", "2026-06-1": "-1"}
     assert {name: place.database.query("SELECT lease.series_of(%s)", [name])[0][0] for name in expected} == expected
