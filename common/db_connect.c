@@ -25,6 +25,18 @@ static void take_state(char *line, char state[static 6]) {
     }
 }
 
+void db_read_connect_failure(const char *message, char *line, size_t capacity, char state[static 6]) {
+    for (const char *rest = message; *rest != '\0'; rest += strspn(rest, "\n")) {
+        db_first_line(rest, line, capacity);
+        take_state(line, state);
+        if (state[0] != '\0')
+            return;
+        rest += strcspn(rest, "\n");
+    }
+    state[0] = '\0';
+    db_first_line(message, line, capacity);
+}
+
 /* PgBouncer gives each refusal the state 08P01. */
 static bool is_refused_login(const PGconn *connection, const char *state) {
     return PQconnectionNeedsPassword(connection) || strcmp(state, "28P01") == 0 ||
@@ -44,12 +56,10 @@ static bool wait_connected(PGconn *connection, int64_t deadline, struct error *e
         if (ready > 0)
             state = PQconnectPoll(connection);
         if (state == PGRES_POLLING_FAILED) {
-            char line[300];
-            db_first_line(PQerrorMessage(connection), line, sizeof line);
+            char line[300], refusal[6];
+            db_read_connect_failure(PQerrorMessage(connection), line, sizeof line, refusal);
             /* libpq does not tell which; a name that does not match it tells by itself */
-            bool is_certificate = strstr(line, "certificate verify failed") != NULL;
-            char refusal[6];
-            take_state(line, refusal);
+            bool is_certificate = strstr(PQerrorMessage(connection), "certificate verify failed") != NULL;
             /* It may pass: the account is made, or the password changed, in a moment. */
             bool is_login = is_refused_login(connection, refusal);
             return error_set(error, ERROR_RETRY, is_login ? "db_login" : "db_lost", "connect: %s%s", line,

@@ -74,6 +74,9 @@ bool db_set_lost(struct db *db, const char *what, struct error *error);
 bool db_set_timed_out(struct db *db, const char *what, struct error *error);
 bool db_set_from_result(struct db *db, const PGresult *result, const char *what, struct error *error);
 const char *db_first_line(const char *text, char *line, size_t capacity);
+/* libpq's message has a line for each address of the host. Gives the first line with a server's refusal, and its SQLSTATE.
+ * If no server has answered, it gives the first line and an empty state. */
+void db_read_connect_failure(const char *message, char *line, size_t capacity, char state[static 6]);
 void db_note_notice(void *context, const PGresult *notice);
 
 /* Deadlines: monotonic ms, -1 for none. */

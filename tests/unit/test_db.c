@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "common/db.h"
+#include "common/db_private.h"
 
 static void test_db__sqlstate_says_what_to_do_next(void **state)
 {
@@ -105,6 +106,20 @@ static void test_db__nobody_listening_is_retried(void **state)
     assert_false(db_is_usable(NULL));
 }
 
+static void test_db__a_refusal_at_a_later_address_is_found(void **state)
+{
+    (void)state;
+    char line[200], refusal[6];
+    db_read_connect_failure("at ::1 failed: Connection refused\n\tIs the server running?\n"
+                            "at 127.0.0.1 failed: FATAL:  28P01: Passwort falsch\nLOCATION:  auth_failed\n",
+                            line, sizeof line, refusal);
+    assert_string_equal(refusal, "28P01");
+    assert_string_equal(line, "at 127.0.0.1 failed: FATAL:  Passwort falsch");
+    db_read_connect_failure("at ::1 failed\nat 127.0.0.1 failed\n", line, sizeof line, refusal);
+    assert_string_equal(refusal, "");
+    assert_string_equal(line, "at ::1 failed");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -114,6 +129,7 @@ int main(void)
         cmocka_unit_test(test_db__an_empty_array_has_no_dimension),
         cmocka_unit_test(test_db__a_conninfo_that_cannot_be_read_is_fatal),
         cmocka_unit_test(test_db__nobody_listening_is_retried),
+        cmocka_unit_test(test_db__a_refusal_at_a_later_address_is_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
