@@ -193,12 +193,14 @@ static void print(const struct restore *restore) {
                  "were not cancelled. A worker that does not check for references will delete their files");
     if (restore->transfers.has_lost_redo)
         cli_note(cli, "warning: a period was redone after the dump, which has its earlier amounts. Redo it again "
-                      "before you start the workers, or a payee who is still unpaid can get the earlier amount");
+                      "while the kind is paused or its workers are stopped, or a payee who is still unpaid can get "
+                      "the earlier amount");
     if (is_dump_too_old(restore))
         cli_note(cli, "warning: the dump is older than the kind's --keep or than this installation, so the list lacks "
                       "files that were deleted "
                       "earlier: compare the database with the store. It also lacks earlier transfers, which a Sender "
-                      "without a lookup would send again: close their periods before the application starts");
+                      "without a lookup would send again: before the application starts, set the release's 'first' "
+                      "to the period after those that are forgotten");
 }
 
 static bool reconcile(struct restore *restore, struct error *error) {

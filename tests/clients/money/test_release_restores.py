@@ -1,6 +1,7 @@
 """A release and its transfers after a restore of the application's database, and in a copy of it."""
 
 import subprocess
+from datetime import UTC, datetime
 
 import pytest
 
@@ -141,3 +142,20 @@ def test_interrupted_reconciliation__is_completed_by_its_repetition(month):
     month.payer.work(month.kind, "yes")
     eventually(lambda: month.app.query("SELECT state FROM leasehold_transfer") == [("sent",)] * 3, 60)
     assert month.received() == {payee: [amount] for payee, amount in PAYEES.items()}
+
+
+@pytest.mark.default_for("postgresql-django")
+def test_repeated_reconciliation__still_leaves_a_refused_transfer_to_an_operator(month):
+    """An operator may have paid it by hand since the backup. Its last Sender has not told the coordinator."""
+    began = datetime.now(UTC).isoformat()
+    month.earn({"ann": 1})
+    month.bank.fate = lambda reference: "refused"
+    assert (month.compute(), month.release()) == ("finished", "finished")
+    month.payer.work(month.kind, "yes")
+    month.await_counts(refused=1)
+    month.payer.stop()
+    forget_report = "UPDATE lease.transfer_payment SET state = 'begun', key_number = NULL WHERE kind = %s"
+    month.place.database.query(forget_report, [month.kind])
+    for _ in range(2):
+        month.place.ctl("outbox", "restored", month.kind, "--since", began, "--app-database", month.app.url, *WHO)
+        assert month.app.query("SELECT state, sends FROM leasehold_transfer") == [("begun", 25)]
