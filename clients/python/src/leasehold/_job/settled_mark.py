@@ -15,7 +15,7 @@ from .store.job_store import JobStore
 from .transactions import Transactions
 
 PERIODS_MIN = 13  # The rows of fewer periods are read as quickly as the mark.
-LASTS_S = 3600  # A record that was changed by hand is noticed after this long.
+LASTS_S = 24 * 3600  # A record that was changed by hand is noticed after this long.
 
 
 class SettledMark:

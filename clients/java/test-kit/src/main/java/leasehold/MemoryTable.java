@@ -55,6 +55,11 @@ final class MemoryTable extends JobTable {
     }
 
     @Override
+    public synchronized boolean hasAttempts(Connection connection, String prefix) {
+        return readStates(connection, prefix).values().stream().anyMatch(period -> period.fence() > 0);
+    }
+
+    @Override
     public synchronized Map<String, JobRow> readFinished(Connection connection, String prefix) {
         Map<String, JobRow> rows = readStates(connection, prefix);
         rows.values().removeIf(row -> !row.is(RowState.Period.FINISHED));

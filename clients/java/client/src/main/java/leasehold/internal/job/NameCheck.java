@@ -1,13 +1,11 @@
 package leasehold.internal.job;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import java.util.Map;
 import leasehold.JobOutcome;
 import leasehold.LeaseException;
 import leasehold.RefusedException;
 import leasehold.internal.job.checks.Reporter;
 import leasehold.internal.job.store.DatabaseIdentity;
-import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.RowState;
 import leasehold.internal.link.Wire;
@@ -54,8 +52,7 @@ public final class NameCheck {
 
     private boolean hasAttempts(String name) {
         String prefix = kind + "/" + name + "/";
-        Map<String, JobRow> periods = store.query(connection -> store.table().readStates(connection, prefix));
-        return periods.values().stream().anyMatch(period -> period.fence() > 0);
+        return store.query(connection -> store.table().hasAttempts(connection, prefix));
     }
 
     private void check(String name, String period) {

@@ -21,7 +21,7 @@ final class SettledMark {
     /** The rows of fewer periods are read as quickly as the mark. */
     private static final int PERIODS_MIN = 13;
     /** A record that was changed by hand is noticed after this long. */
-    private static final long LASTS_S = 3600;
+    private static final long LASTS_S = 24 * 3600;
 
     /** These are all finished while the mark holds. */
     final List<String> recentPeriods;

@@ -52,6 +52,12 @@ public class JobTable {
                 select(connection, "run, " + STATE, "part = '' AND run LIKE ? ESCAPE '!'", patternOf(prefix)));
     }
 
+    /** Returns whether a period whose run has the prefix has been written under a fence. */
+    public boolean hasAttempts(Connection connection, String prefix) throws SQLException {
+        String condition = "part = '' AND fence > 0 AND run LIKE ? ESCAPE '!' LIMIT 1";
+        return !select(connection, "run, " + STATE, condition, patternOf(prefix)).isEmpty();
+    }
+
     /** Returns the finished periods whose runs have the prefix, by the rest of the name. Their plans are not read. */
     public Map<String, JobRow> readFinished(Connection connection, String prefix) throws SQLException {
         return withoutPrefix(prefix, select(connection, "run, fence, commits, state, NULL, basis, NULL",
