@@ -98,7 +98,11 @@ def test_purged_day__is_counted_and_listed_and_takes_a_return(aged):
     assert (list(before.values()), counts()) == (["sent"] * (PAYEES + 1), (PAYEES + 1, 0, 0, 0, 0))
     aged.ctl("transfer", "resolve", name, "--returned", *WHO).check(YES)
     eventually(lambda: counts() == (PAYEES, 1, 0, 0, 0), 60, every=0.3)
-    assert f"{day}: needs_operator" in Console(aged.coordinator).ask("/job?kind=settlement&job=send").text
+    console = Console(aged.coordinator)
+    page = console.ask("/job?kind=settlement&job=send").text
+    assert f"{day}: needs_operator" in page and 'data-name="RETURNED" class="number needs_operator">1<' in page
+    assert page.index('data-name="TOTAL AMOUNT"') < page.index('data-name="SENT"')
+    eventually(lambda: "Transfers wait for an operator" in console.ask("/").text, 60, every=0.5)
     aged.ctl("dismiss", name, *WHO).check(YES)
     assert (states(), counts()) == (before | {name: "dropped"}, (PAYEES, 0, 1, 0, 0))
 

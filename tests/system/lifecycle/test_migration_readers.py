@@ -1,10 +1,11 @@
 """Those who read the views do not keep a rolling migration from its end."""
 
+import contextlib
 import shutil
 
 import pytest
 
-from leasectl import YES, Leasectl
+from leasectl import TEMPORARY, YES, Leasectl
 from release import ROOT
 from waiting import eventually
 
@@ -66,3 +67,12 @@ def test_long_reader_of_a_changed_table__is_named_and_awaited_without_a_request_
             backup.close()
         _, notes = migration.communicate(timeout=120)
     assert (migration.returncode, b"retrying" in notes) == (YES, False)
+
+
+def test_reader_that_outlasts_the_wait__is_named_and_nothing_is_applied(small_place, next_version):
+    (next_version / "migrations/V901__next.sql").write_text("ALTER TABLE lease.step ADD added int;", encoding="utf-8")
+    with contextlib.closing(small_place.database.connect()) as backup:
+        backup.cursor().execute("BEGIN; LOCK lease.step IN ACCESS SHARE MODE")
+        done = Leasectl.of(small_place)("migrate", "--sql-dir", next_version, "--wait", "2s").check(TEMPORARY)
+        assert f"a lock is still held by process {backup.get_backend_pid()}" in done.err
+    assert "added" not in str(small_place.database.query("SELECT to_json(s) FROM lease.steps s"))
