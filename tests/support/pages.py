@@ -8,8 +8,8 @@ PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"), key=lambda p
 
 
 def path_of(name):
-    """The page with that file name, in whichever folder of docs/. README.md is the project's."""
-    if name == "README.md":
+    """The page with that file name, in whichever folder of docs/. README.md and CHANGELOG.md are the project's."""
+    if name in ("README.md", "CHANGELOG.md"):
         return ROOT / name
     (found,) = (ROOT / "docs").glob(f"*/{name}")
     return found

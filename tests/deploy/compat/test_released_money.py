@@ -84,7 +84,7 @@ def site(request, postgres, kafka, build, tmp_path_factory):
 
 def redo(site, period):
     """As the manual says."""
-    command = snippet("upgrade.md", "redo").replace("2026-06", period).replace("URL", site.app.url)
+    command = snippet("CHANGELOG.md", "redo").replace("2026-06", period).replace("URL", site.app.url)
     site.ctl(*shlex.split(command)[1:]).check(YES)
     earn(site, period, THREE)
     assert site.new(f"settle {period} {ROUNDED if period.startswith('wrong') else SUM}") == "FINISHED"
@@ -128,7 +128,7 @@ def test_wrong_seal__is_not_released_until_it_is_redone(site):
 
 def test_wrong_period_that_was_sent__is_found_and_corrected_as_the_manual_says(site):
     def affected():
-        return [row[:2] for row in site.app.query(snippet("upgrade.md", "affected"))]
+        return [row[:2] for row in site.app.query(snippet("CHANGELOG.md", "affected"))]
 
     first = {"a": [4320]} if site.wrong[1] == ROUNDED else {"a": [130100], "b": [300]}
     assert received(site, "wrong-sent") == first
