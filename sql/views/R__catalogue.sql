@@ -20,7 +20,7 @@ CREATE OR REPLACE VIEW lease.choice_types (name, condition, command, destroys) A
   ('rows_have_paid', 'if those rows have paid the period in full, or once you have paid the rest in the same way', 'leasectl close %1$s --paid-elsewhere --app-database URL %4$s', NULL),
   ('paid_elsewhere', 'if it was paid in full by other means, so that the job must skip it for good', 'leasectl close %1$s --paid-elsewhere --app-database URL %4$s', NULL),
   ('abandon', 'if it must never be paid; the rows that it has written stay, so keep them from being sent', 'leasectl close %1$s --abandoned --app-database URL %4$s', NULL),
-  ('redo', 'if it is wrong as a whole or is neither sent nor corrected, and the job''s discard undoes all that it wrote', 'leasectl start-over %1$s --discard%6$s --app-database URL %4$s', 'the period''s output, at the job''s next call'),
+  ('redo', 'if the whole period is wrong, or if you have neither sent nor corrected any of it; the job''s discard must undo all its writes', 'leasectl start-over %1$s --discard%6$s --app-database URL %4$s', 'the period''s output, at the job''s next call'),
   ('redo_unsent', 'if none of its money has left, and you have booked no correction for it', 'leasectl start-over %1$s --discard --app-database URL %4$s', 'the period''s output, at the job''s next call'),
   ('discard', 'if the job can discard its output itself', 'leasectl start-over %1$s --discard%6$s --app-database URL %4$s', 'the period''s output, at the job''s next call'),
   ('undone', 'once you have discarded its output and undone its other writes', 'leasectl start-over %1$s --output-discarded %4$s', 'the record of what it has done, so whatever you left is done twice'),
