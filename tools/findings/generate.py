@@ -169,6 +169,15 @@ def describe_choice(name: str) -> str:
     )
 
 
+def write_choices(code: str, one: Entry) -> str:
+    """A list of several choices stands once on the page."""
+    choices = one.get("choices", ())
+    first = next(name for name, other in FINDINGS.items() if other.get("choices", ()) == choices)
+    if len(choices) > 1 and first != code:
+        return f"The choices are those of [`{first}`](#{first})."
+    return "\n".join(map(describe_choice, choices))
+
+
 def write_entry(code: str, one: Entry) -> str:
     facts = [f"Listed under [`{one['problem']}`](#{one['problem']})."] if "problem" in one else []
     facts += [f"Severity: {one['severity']}."] * (one["group"] == "problems")
@@ -179,7 +188,7 @@ def write_entry(code: str, one: Entry) -> str:
     parts = [
         f"### {code}",
         explanation_of(one) if "meaning" in one else f"{one['title']}. {explanation_of(one)}",
-        "\n".join(map(describe_choice, one.get("choices", ()))),
+        write_choices(code, one),
     ]
     return "\n\n".join(filter(None, [*parts, " ".join(facts)]))
 
