@@ -73,6 +73,6 @@ def test_reader_that_outlasts_the_wait__is_named_and_nothing_is_applied(small_pl
     (next_version / "migrations/V901__next.sql").write_text("ALTER TABLE lease.step ADD added int;", encoding="utf-8")
     with contextlib.closing(small_place.database.connect()) as backup:
         backup.cursor().execute("BEGIN; LOCK lease.step IN ACCESS SHARE MODE")
-        done = Leasectl.of(small_place)("migrate", "--sql-dir", next_version, "--wait", "2s").check(TEMPORARY)
+        done = Leasectl.of(small_place)("migrate", "--sql-dir", next_version).check(TEMPORARY)
         assert f"a lock is still held by process {backup.get_backend_pid()}" in done.err
     assert "added" not in str(small_place.database.query("SELECT to_json(s) FROM lease.steps s"))

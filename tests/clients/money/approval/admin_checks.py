@@ -26,6 +26,13 @@ def logged_in(name, permission, **options):
     return client
 
 
+def settle_june(leasehold_kit):
+    seller = Seller.objects.create(name="<b>", rate=Decimal("0.7"))
+    Sale.objects.create(seller=seller, amount=1000, booked_at="2026-06-15T12:00+09:00")
+    leasehold_kit.set_time(datetime.fromisoformat("2026-07-02T00:00+09:00"))
+    settle_royalties()
+
+
 @pytest.mark.parametrize(("option", "value"), [("job", ""), ("permission", ""), ("permission", "add_approval")])
 def test_page__refuses_to_start_without_its_options(option, value):
     with pytest.raises(ImproperlyConfigured, match=f"as in {option} ="):
@@ -36,10 +43,7 @@ def test_page__refuses_to_start_without_its_options(option, value):
 def test_page__lets_only_the_named_permission_approve_the_seal_that_it_shows(leasehold_kit, monkeypatch, settings):
     monkeypatch.setattr(RoyaltiesAdmin, "permission", "auth.view_group")
     settings.MIDDLEWARE = [name for name in settings.MIDDLEWARE if "csrf" not in name]
-    seller = Seller.objects.create(name="<b>", rate=Decimal("0.7"))
-    Sale.objects.create(seller=seller, amount=1000, booked_at="2026-06-15T12:00+09:00")
-    leasehold_kit.set_time(datetime.fromisoformat("2026-07-02T00:00+09:00"))
-    settle_royalties()
+    settle_june(leasehold_kit)
     ann = logged_in("ann", "view_group")
     assert PAGE in ann.get("/admin/").text
     shown = ann.get(PAGE)
@@ -63,12 +67,11 @@ def test_page__lets_only_the_named_permission_approve_the_seal_that_it_shows(lea
 
 @pytest.mark.django_db(transaction=True)
 def test_page__names_a_database_error(leasehold_kit):
-    leasehold_kit.set_time(datetime.fromisoformat("2026-07-02T00:00+09:00"))
-    settle_royalties()
+    settle_june(leasehold_kit)
     with connection.cursor() as cursor:
-        cursor.execute("ALTER TABLE shop_payout RENAME TO renamed")
+        cursor.execute("ALTER TABLE payout RENAME TO renamed")
         shown = logged_in("ann", "add_approval").get(PAGE)
-        cursor.execute("ALTER TABLE renamed RENAME TO shop_payout")
+        cursor.execute("ALTER TABLE renamed RENAME TO payout")
     assert shown.status_code == 500 and "Show this error to an operator: no such table" in shown.text
 
 
