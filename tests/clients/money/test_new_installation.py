@@ -148,6 +148,7 @@ def test_transfers__are_held_until_adopted_and_nobody_is_paid_again(old, install
     payer.work("transfers", "no")
     release(payer, "2026-06")
     eventually(lambda: is_sent("2026-06") and old.problems("transfer_refused") and len(old.app.keys()) == 1, 60)
+    assert "a transfer is unpaid" in old.ctl("apply", old.file, "--print-removal").check(NO).err
     forwarder.kill()
     release(payer, "2026-07")
     old.ending.close()

@@ -1,6 +1,7 @@
 """The script of `leasectl apply --print-removal`."""
 
 import re
+import uuid
 
 import pytest
 
@@ -74,21 +75,26 @@ def test_removal__restores_the_schema_and_leaves_another_application_alone(reque
         assert schema_of(application) == at_first
 
 
-@pytest.mark.default_for("postgresql", "mariadb")
-def test_removal__is_refused_by_the_command_and_by_an_earlier_script(place, application):
+def assert_script_refuses(application, script, cause):
+    with pytest.raises(AssertionError, match=f"nothing is removed: {cause}"):
+        application.run_as_administrator(script)
+
+
+def assert_both_refuse(place, application, script, cause):
+    assert cause in (done := removal(place, application).check(NO)).err and done.out == ""
+    assert_script_refuses(application, script, cause)
+
+
+def try_open_work(place, application, script):
     def assert_refused(cause, undo):
-        assert cause in (done := removal(place, application).check(NO)).err and done.out == ""
-        with pytest.raises(AssertionError, match=f"nothing is removed: {cause}"):
-            application.run_as_administrator(script)
+        assert_both_refuse(place, application, script, cause)
         application.owner.query(undo)
 
-    application.set_up(place)
-    script = removal(place, application).check(YES).out
     outbox = application.admin.table_of(application.is_mysql)
     application.owner.query(
         "INSERT INTO leasehold_job (run, part, fence, commits, state) VALUES ('settlement/a/1', '', 0, 0, 'working')"
     )
-    assert_refused("a period is running", "DELETE FROM leasehold_job")
+    assert_refused("a period is running", "DELETE FROM leasehold_job WHERE state = 'working'")
     application.owner.query(
         "INSERT INTO leasehold_transfer (run, payee, state, amount, fence, key_number, sends, failures)"
         " VALUES ('settlement/a/1', 'ann', 'returned', '10', 0, 1, 1, 0)"
@@ -101,10 +107,62 @@ def test_removal__is_refused_by_the_command_and_by_an_earlier_script(place, appl
         application.owner.query(f"UPDATE {outbox} SET serial = 0")
     assert_refused("a file is in quarantine", snippet("removal.md", "purge").replace("lease_outbox.item", outbox))
     assert application.admin.keys("due_at < '2001-01-01'") == ["a.png"]
+    application.owner.query(f"DELETE FROM {outbox}")
+
+
+def try_run_in_progress(place, application, script):
+    def call(routine, *arguments):
+        marks = ", ".join(["%s"] * (2 + len(arguments)))
+        verb = "CALL" if application.is_mysql else "SELECT * FROM"
+        ((outcome, _),) = session.query(f"{verb} lease_guard.{routine}({marks})", fence, claim_id, *arguments)
+        session.commit()
+        return outcome
+
+    ((fence,),) = place.database.query("SELECT nextval('lease.fence')")
+    session, claim_id = application.user.session(), str(uuid.uuid4())
+    if application.is_mysql:
+        session.query("SET @lease_guard_database = DATABASE()")
+    assert call("open_pin", "settlement/night", "batch-1", 600_000) == "intact"
+    assert call("pin_rows", "contract", '["1"]') == "pinned"
+    assert_both_refuse(place, application, script, "a run is in progress")
+    call("close_pin")
+
+
+def try_script_of_another_database(application, script):
+    own_name = application.admin.database.name.encode().hex()
+    assert_script_refuses(application, re.sub(f"(?i){own_name}", "00", script), "this script is for another database")
+
+
+def try_application_in_another_schema(place, application, script):
+    application.owner.query("CREATE SCHEMA tenant CREATE TABLE leasehold_job (run text)")
+    assert_both_refuse(place, application, script, "a coordinator or a second application is in this database")
+    application.owner.query("DROP SCHEMA tenant CASCADE")
+
+
+def try_trigger_that_the_script_lacks(application, script):
+    application.admin.query("CREATE TRIGGER lease_guard_late BEFORE INSERT ON document FOR EACH ROW DO 0")
+    assert_script_refuses(application, script, "print this script again, as the owner")
+    application.admin.query("DROP TRIGGER lease_guard_late")
+
+
+@pytest.mark.default_for("postgresql", "mariadb")
+def test_removal__is_refused_by_the_command_and_by_an_earlier_script(place, application):
+    """The obstacles share one set-up, because that takes longer than all of them."""
+    application.set_up(place)
+    script = removal(place, application).check(YES).out
+    try_open_work(place, application, script)
+    try_run_in_progress(place, application, script)
+    try_script_of_another_database(application, script)
+    if application.is_mysql:
+        try_trigger_that_the_script_lacks(application, script)
+    else:
+        try_application_in_another_schema(place, application, script)
     application.apply(place, "--check").check(YES)
 
+    whole_file = application.file.read_text(encoding="utf-8")
     application.write("[application]\nname = {name}\n[jobs]\n")
     assert "what the file lacks: guard contract" in removal(place, application).check(NO).err
+    application.write(whole_file)
 
 
 def test_removal__spares_the_applications_own_sql(place, application):
