@@ -343,6 +343,9 @@ static enum cli_exit connect_and_run(struct plan *plan) {
     struct error error;
     if (cli->options.app_database == NULL)
         return cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
+    if (has(plan, "print-removal") && cli->options.database == NULL)
+        return cli_fail(cli, CLI_CONFIGURATION, "set --database or LEASE_DATABASE",
+                        "--print-removal needs the coordinator's database, which knows what is still unpaid");
     if (!app_db_open(cli->options.app_database, CLI_UNBOUNDED, &plan->db, &error))
         return app_db_fail(cli, &error);
     if (has(plan, "print-file"))

@@ -18,7 +18,7 @@ enum { OPEN_TRANSFER, DROPPED_TRANSFERS, NEIGHBOR, UNEXPLAINED_TRANSFER, UNRELEA
 struct removal {
     struct plan *plan;
     bool is_mysql, drops_records;
-    struct db_result *facts; /* NULL without the coordinator's database */
+    struct db_result *facts;
     json_t *unsent, *sealed; /* the names of transfers and of periods in the application's record */
     struct buf checks;       /* the arguments of COALESCE, each followed by a comma */
     struct buf drops;        /* of MySQL's triggers and procedures, which no procedure can drop */
@@ -107,14 +107,6 @@ static void refuse_fact(struct removal *removal, size_t column, const char *caus
 
 /* Only the coordinator knows that an operator has stopped a transfer, or closed a period that was never released. */
 static bool check_coordinator(struct removal *removal) {
-    if (removal->plan->coordinator == NULL) {
-        if (json_array_size(removal->unsent) > 0)
-            refuse(removal, UNRECORDED, json_string_value(json_array_get(removal->unsent, 0)), PAY_FIRST);
-        if (json_array_size(removal->sealed) > 0)
-            cli_note(removal->plan->cli,
-                     "warning: a period that waits for its approval would stay unpaid; add --database to check");
-        return true;
-    }
     if (!read_facts(removal))
         return false;
     refuse_fact(removal, OPEN_TRANSFER, "a transfer is unpaid", PAY_FIRST);
@@ -125,10 +117,6 @@ static bool check_coordinator(struct removal *removal) {
     if (removal->drops_records)
         refuse_fact(removal, NEIGHBOR, "the records also belong to another application", "leave --drop-records out");
     return true;
-}
-
-static const char *count_dropped(const struct removal *removal) {
-    return removal->facts != NULL ? db_text(removal->facts, 0, DROPPED_TRANSFERS, NULL) : "0";
 }
 
 static bool check_records(struct removal *removal) {
@@ -298,10 +286,11 @@ static enum cli_exit print(struct removal *removal) {
                  append_commands(removal, &commands);
     if (is_ok) {
         fputs(buf_text(&sql), cli->out);
-        if (strcmp(count_dropped(removal), "0") != 0)
+        const char *dropped = db_text(removal->facts, 0, DROPPED_TRANSFERS, NULL);
+        if (strcmp(dropped, "0") != 0)
             cli_note(cli,
                      "warning: %s cancelled or dismissed transfers stay unpaid; see 'leasectl transfer count KIND/JOB'",
-                     count_dropped(removal));
+                     dropped);
         fprintf(cli->err, "After the script, tell the coordinator to expect nothing more of this application:%s\n",
                 buf_text(&commands));
     }

@@ -5,7 +5,7 @@
 #include "coordinator/cli/apply/plan.h"
 
 /* Prints it, or refuses with CLI_NO while work is open. The plan's steps are the installed sections that the file
- * lacks. */
+ * lacks. The plan must have the coordinator's database. */
 enum cli_exit removal_print(struct plan *plan, bool drops_records);
 
 #endif

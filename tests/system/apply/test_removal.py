@@ -6,7 +6,7 @@ import uuid
 import pytest
 
 from adopters import application_on
-from leasectl import NO, YES, Leasectl
+from leasectl import CONFIGURATION, NO, YES, Leasectl
 from pages import snippet
 
 
@@ -145,11 +145,18 @@ def try_trigger_that_the_script_lacks(application, script):
     application.admin.query("DROP TRIGGER lease_guard_late")
 
 
+def try_without_the_coordinator(place, application):
+    ctl = Leasectl.of(place, app_database=application.owner.url)
+    done = ctl("apply", application.file, "--print-removal", LEASE_DATABASE=None).check(CONFIGURATION)
+    assert "LEASE_DATABASE" in done.err and done.out == ""
+
+
 @pytest.mark.default_for("postgresql", "mariadb")
 def test_removal__is_refused_by_the_command_and_by_an_earlier_script(place, application):
     """The obstacles share one set-up, because that takes longer than all of them."""
     application.set_up(place)
     script = removal(place, application).check(YES).out
+    try_without_the_coordinator(place, application)
     try_open_work(place, application, script)
     try_run_in_progress(place, application, script)
     try_script_of_another_database(application, script)
