@@ -73,14 +73,28 @@ static void add_name(void *names, const struct app_row *row) {
     json_array_append_new(names, memory_or_exit(json_string_nocheck(row->values[0])));
 }
 
-/* Reads names that only the coordinator can judge. The script cannot ask it, so it refuses if there are more by then.
- */
-static bool read_names(struct removal *removal, const char *cause, const char *sql, json_t *names) {
-    if (!query(removal, sql, &(struct app_reader){add_name, names}))
-        return lacks_table(removal);
-    buf_appendf(&removal->checks, "\n  CASE WHEN (SELECT COUNT(*) FROM (%s) n) > %zu\n       THEN '%s' END,", sql,
-                json_array_size(names), cause);
-    return true;
+/* Makes the script refuse unless the query still returns its present value, which must need no quoting. */
+static bool expect_same(struct removal *removal, const char *cause, const char *sql) {
+    struct buf value = BUF_INIT;
+    bool is_ok = query(removal, sql, &(struct app_reader){step_list_rows, &value});
+    if (is_ok)
+        buf_appendf(&removal->checks, "\n  CASE WHEN (%s) <> '%s'\n       THEN '%s' END,", sql, buf_text(&value),
+                    cause);
+    buf_release(&value);
+    return is_ok;
+}
+
+/* Reads the names of rows that only the coordinator can judge. The script cannot ask it, so it refuses if those rows
+ * have changed by then. A redo leaves their number as it is, but raises a fence. */
+static bool read_names(struct removal *removal, const char *cause, const char *name, const char *rows, json_t *names) {
+    struct buf summary = BUF_INIT, list = BUF_INIT;
+    buf_appendf(&summary, "SELECT CONCAT_WS(' ', COUNT(*), SUM(fence)) FROM %s", rows);
+    buf_appendf(&list, "SELECT %s FROM %s", name, rows);
+    bool is_ok = expect_same(removal, cause, buf_text(&summary)) &&
+                 query(removal, buf_text(&list), &(struct app_reader){add_name, names});
+    buf_release(&summary);
+    buf_release(&list);
+    return is_ok || lacks_table(removal);
 }
 
 static bool read_facts(struct removal *removal) {
@@ -123,13 +137,10 @@ static bool check_records(struct removal *removal) {
     return check(removal, "a period is running or unfinished",
                  "let its job finish it, or close it with 'leasectl close'",
                  "SELECT MIN(run) FROM leasehold_job WHERE part = '' AND state IN ('working', 'mixed')") &&
-           read_names(
-               removal, UNRECORDED,
-               "SELECT CONCAT(run, '/', payee) AS name FROM leasehold_transfer WHERE state <> 'sent' AND amount <> '0'",
-               removal->unsent) &&
-           read_names(removal, "a period was sealed; print a new script",
-                      "SELECT run FROM leasehold_job WHERE part = '' AND last_position LIKE '%\"seal\"%'",
-                      removal->sealed);
+           read_names(removal, UNRECORDED "; print a new script", "CONCAT(run, '/', payee)",
+                      "leasehold_transfer WHERE state <> 'sent' AND amount <> '0'", removal->unsent) &&
+           read_names(removal, "a period was sealed or redone; print a new script", "run",
+                      "leasehold_job WHERE part = '' AND last_position LIKE '%\"seal\"%'", removal->sealed);
 }
 
 /* A deletion that still waits for its delay is no obstacle, because its file simply stays. */
@@ -186,19 +197,15 @@ static void add_statement(void *script, const struct app_row *row) {
     buf_appendf(script, "%s;\n", row->values[0]);
 }
 
-/* The login that prints the script may not see every trigger. */
+/* The login that prints the script may not see every trigger, and a guard that changes gets triggers of other names. */
 static bool list_mysql_drops(struct removal *removal) {
     const char *sql = select_of("apply/removal_drops_mysql");
-    size_t count = 0;
-    if (!query(removal, sql, &(struct app_reader){add_statement, &removal->drops}))
-        return false;
-    for (const char *at = buf_text(&removal->drops); *at != '\0'; at++)
-        count += *at == '\n';
-    buf_appendf(&removal->checks,
-                "\n  CASE WHEN (SELECT COUNT(*) FROM (%s) d) > %zu\n       THEN 'print this script again, as the owner "
-                "of the tables' END,",
-                sql, count);
-    return true;
+    struct buf summary = BUF_INIT;
+    buf_appendf(&summary, "SELECT CONCAT_WS(' ', COUNT(*), SUM(CRC32(statement))) FROM (%s) d", sql);
+    bool is_ok = expect_same(removal, "print this script again, as the owner of the tables", buf_text(&summary)) &&
+                 query(removal, sql, &(struct app_reader){add_statement, &removal->drops});
+    buf_release(&summary);
+    return is_ok;
 }
 
 static void append_settings(const struct removal *removal, struct buf *sql) {
@@ -222,12 +229,7 @@ static void append_settings(const struct removal *removal, struct buf *sql) {
 static bool add_place_check(struct removal *removal) {
     const char *sql =
         removal->is_mysql ? "SELECT HEX(DATABASE())" : "SELECT encode(convert_to(current_database(), 'UTF8'), 'hex')";
-    struct buf name = BUF_INIT;
-    bool is_ok = query(removal, sql, &(struct app_reader){step_list_rows, &name});
-    buf_appendf(&removal->checks, "\n  CASE WHEN (%s) <> '%s' THEN 'this script is for another database' END,", sql,
-                buf_text(&name));
-    buf_release(&name);
-    return is_ok;
+    return expect_same(removal, "this script is for another database", sql);
 }
 
 static bool append_script(struct removal *removal, struct buf *sql) {

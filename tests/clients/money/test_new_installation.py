@@ -297,6 +297,20 @@ def test_removal__waits_for_a_period_that_is_not_approved(old, bank):
     old.app.load(removal().check(YES).out)
 
 
+def test_removal__refuses_a_script_from_before_a_redo(old, bank):
+    payer = old.payer("driver", bank)
+    assert payer.compute("royalties", "2026-06", {"seal": ["payee", "amount"]}) == "finished"
+    payer.release("send", "2026-06", "royalties", "transfers", "another seal")
+    eventually(lambda: "is not released" in old.ctl("apply", old.file, "--print-removal").err)
+    old.ctl("close", "settlement/send/2026-06", "--abandoned", *WHO).check(YES)
+    script = old.ctl("apply", old.file, "--print-removal").check(YES).out
+    old.ctl("start-over", "settlement/royalties/2026-06", "--discard", "--despite", "send", *WHO).check(YES)
+    assert payer.compute("royalties", "2026-06", {"seal": ["payee", "amount"]}) == "finished"
+    with pytest.raises(AssertionError if old.app.is_mysql else subprocess.CalledProcessError) as refusal:
+        old.app.load(script)
+    assert "sealed or redone" in getattr(refusal.value, "stderr", str(refusal.value))
+
+
 def test_removal__waits_for_held_transfers_until_they_are_cancelled(old, bank):
     def removal():
         return old.ctl("apply", old.file, "--print-removal")

@@ -9,6 +9,8 @@ from adopters import application_on
 from leasectl import CONFIGURATION, NO, YES, Leasectl
 from pages import snippet
 
+on_mysql = pytest.mark.parametrize("application", ["mariadb", "mysql"], indirect=True)
+
 
 def removal(place, application, *words):
     return Leasectl.of(place, app_database=application.owner.url)("apply", application.file, "--print-removal", *words)
@@ -151,13 +153,24 @@ def try_without_the_coordinator(place, application):
     assert "LEASE_DATABASE" in done.err and done.out == ""
 
 
+def try_period_that_is_sealed_again(application, script):
+    application.owner.query("UPDATE leasehold_job SET fence = fence + 1")
+    assert_script_refuses(application, script, "a period was sealed or redone")
+    application.owner.query("UPDATE leasehold_job SET fence = fence - 1")
+
+
 @pytest.mark.default_for("postgresql", "mariadb")
 def test_removal__is_refused_by_the_command_and_by_an_earlier_script(place, application):
     """The obstacles share one set-up, because that takes longer than all of them."""
     application.set_up(place)
+    application.owner.query(
+        "INSERT INTO leasehold_job (run, part, fence, commits, state, last_position)"
+        """ VALUES ('settlement/sealed/1', '', 0, 1, 'finished', '{"seal": "5"}')"""
+    )
     script = removal(place, application).check(YES).out
     try_without_the_coordinator(place, application)
     try_open_work(place, application, script)
+    try_period_that_is_sealed_again(application, script)
     try_run_in_progress(place, application, script)
     try_script_of_another_database(application, script)
     if application.is_mysql:
@@ -187,3 +200,14 @@ def test_removal__spares_the_applications_own_sql(place, application):
             "CREATE FUNCTION tidy() RETURNS void LANGUAGE sql AS $$ SELECT lease_outbox.enqueue('files', 'a') $$"
         )
     assert "your own SQL calls Leasehold: tidy" in removal(place, application).check(NO).err
+
+
+@on_mysql
+def test_script__refuses_after_a_guard_has_changed(place, application):
+    """The new triggers are as many as the former ones."""
+    application.edit("child = share", "child = share\ncolumns = rate")
+    application.set_up(place)
+    script = removal(place, application).check(YES).out
+    application.edit("columns = rate", "columns = rate, memo")
+    application.apply(place, by=application.admin).check(YES)
+    assert_script_refuses(application, script, "print this script again")
