@@ -44,10 +44,11 @@ BEGIN
 END
 $$;
 
--- `lease` is the release's period, and `sealed` that of the job before it. A redo needs a new release.
+-- `lease` is the release's period, and `sealed` that of the job before it. A redo needs a new release. `lease` is NULL
+-- if no release has ever been called for the job, which may also pay by other means.
 CREATE OR REPLACE VIEW lease.unreleased_periods AS
-  SELECT h.kind, f.job || '/' || p.period AS lease, h.lease AS sealed
-    FROM lease.follower f JOIN lease.period_history h ON h.job = f.after AND h.kind = f.kind
+  SELECT h.kind, f.job || '/' || p.period AS lease, h.lease AS sealed, h.job
+    FROM lease.period_history h LEFT JOIN lease.follower f ON f.after = h.job AND f.kind = h.kind
    CROSS JOIN substr(h.lease, length(h.job) + 2) p (period)
     LEFT JOIN lease.calendar c ON c.job = f.job AND c.kind = f.kind
     LEFT JOIN lease.period_history r ON r.lease = f.job || '/' || p.period AND r.kind = f.kind

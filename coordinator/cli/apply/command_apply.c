@@ -21,6 +21,7 @@ static const struct argument_option options[] = {
     {"print-removal", 0, NULL, "print the SQL that removes the set-up from the application's database"},
     {"dismiss", 0, "NAME", "end what 'leasectl stuck' lists of this application's runs; needs no file"},
     {"drop-records", 0, NULL, "with --print-removal: also delete the records of jobs and payments"},
+    {"despite", 0, "NAMES", "with --print-removal: pass these jobs or applications, separated by commas"},
     {"revoke", 0, "LOGIN", "take back what it has granted to this login, which the file no longer names"},
     {"take-over", 0, NULL, "set the file's kinds although another database has set them, as after a move"},
     {"allow-unadopted", 0, NULL, "exit with status 0 if all that is left is 'leasectl adopt'"},
@@ -368,8 +369,8 @@ static enum cli_exit run(struct cli *cli) {
         modes += has(&plan, options[i].name);
     if (modes > 1)
         return cli_fail(cli, CLI_USAGE, NULL, "give only one of --plan, --check, --dismiss and the --print options");
-    if (has(&plan, "drop-records") && !has(&plan, "print-removal"))
-        return cli_fail(cli, CLI_USAGE, NULL, "--drop-records needs --print-removal");
+    if ((has(&plan, "drop-records") || has(&plan, "despite")) && !has(&plan, "print-removal"))
+        return cli_fail(cli, CLI_USAGE, NULL, "--drop-records and --despite need --print-removal");
     if (has(&plan, "dismiss"))
         return outcome_dismiss(cli, arguments_text(&cli->arguments, "dismiss"));
     if (setup_file_path(cli) == NULL && !has(&plan, "print-file"))

@@ -13,7 +13,7 @@
 #include <string.h>
 
 /* The columns of apply/removal_facts.sql. */
-enum { OPEN_TRANSFER, DROPPED_TRANSFERS, NEIGHBOR, UNEXPLAINED_TRANSFER, UNRELEASED_PERIOD };
+enum { OPEN_TRANSFER, DROPPED_TRANSFERS, NEIGHBOR, UNEXPLAINED_TRANSFER, UNRELEASED_PERIOD, JOB_WITHOUT_RELEASE };
 
 struct removal {
     struct plan *plan;
@@ -103,8 +103,9 @@ static bool read_facts(struct removal *removal) {
     append_kinds(removal, SETUP_TRANSFERS, &kinds);
     char *unsent = memory_or_exit(json_dumps(removal->unsent, JSON_COMPACT));
     char *sealed = memory_or_exit(json_dumps(removal->sealed, JSON_COMPACT));
-    const char *const parameters[] = {
-        buf_text(&kinds), setup_file_get(&plan->file, "name"), plan->database.text, unsent, sealed, NULL};
+    const char *despite = arguments_text(&plan->cli->arguments, "despite");
+    const char *const parameters[] = {buf_text(&kinds), setup_file_get(&plan->file, "name"), plan->database.text, unsent,
+                                      sealed, despite != NULL ? despite : "", NULL};
     bool is_ok =
         setup_query(plan->coordinator, cli_query("apply/removal_facts"), parameters, &removal->facts, &removal->error);
     free(unsent);
@@ -128,8 +129,12 @@ static bool check_coordinator(struct removal *removal) {
     refuse_fact(
         removal, UNRELEASED_PERIOD, "a sealed period is not released",
         "approve it and let it be paid, or give that name to 'leasectl close' with --paid-elsewhere or --abandoned");
-    if (removal->drops_records)
-        refuse_fact(removal, NEIGHBOR, "the records also belong to another application", "leave --drop-records out");
+    refuse_fact(removal, JOB_WITHOUT_RELEASE, "a job has sealed a period, but no release was ever called for it",
+                "call its release, and let it pay. If the job pays by other means, such as a batch file, or is to pay "
+                "nobody, give that name to --despite");
+    refuse_fact(removal, NEIGHBOR, "another application is set up in this database",
+                "it needs the set-up, so remove only your guards, with 'leasectl guard remove'. If that is a former "
+                "name of this application, or if it leaves too, give that name to --despite");
     return true;
 }
 

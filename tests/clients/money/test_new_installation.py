@@ -282,19 +282,28 @@ def test_two_applications__are_each_adopted_and_skip_no_write(install, request, 
 
 @pytest.mark.default_for("postgresql")
 def test_removal__waits_for_a_period_that_is_not_approved(old, bank):
-    def removal():
-        return old.ctl("apply", old.file, "--print-removal")
+    def removal(*words):
+        return old.ctl("apply", old.file, "--print-removal", *words)
 
     script = removal().check(YES).out
     payer = old.payer("driver", bank)
     assert payer.compute("royalties", "2026-06", {"seal": ["payee", "amount"]}) == "finished"
+    assert "no release was ever called for it: settlement/royalties\n" in removal().check(NO).err
+    removal("--despite", "settlement/royalties").check(YES)
     payer.release("send", "2026-06", "royalties", "transfers", "another seal")
     eventually(lambda: "is not released: settlement/send/2026-06" in removal().err)
-    assert removal().check(NO).out == ""
+    assert removal("--despite", "settlement/royalties").check(NO).out == ""
     with pytest.raises(AssertionError if old.app.is_mysql else subprocess.CalledProcessError):
         old.app.load(script)
     old.ctl("close", "settlement/send/2026-06", "--abandoned", *WHO).check(YES)
     old.app.load(removal().check(YES).out)
+
+
+def test_removal__passes_a_job_that_seals_for_a_batch_file(old, bank):
+    old.ctl("kind", "set", "transfers", "--outbox-of", "").check(YES)
+    old.file.write_text(FILE.partition("[transfers]")[0])
+    assert old.payer("driver", bank).compute("royalties", "2026-06", {"seal": ["payee", "amount"]}) == "finished"
+    old.ctl("apply", old.file, "--print-removal").check(YES)
 
 
 def test_removal__refuses_a_script_from_before_a_redo(old, bank):

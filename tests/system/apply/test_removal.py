@@ -159,6 +159,15 @@ def try_period_that_is_sealed_again(application, script):
     application.owner.query("UPDATE leasehold_job SET fence = fence - 1")
 
 
+def try_neighbor_with_only_jobs(place, application):
+    """Returns a script, as for a neighbor that leaves too."""
+    neighbor = application.folder / "neighbor.ini"
+    neighbor.write_text("[application]\nname = neighbor\n[jobs]\n")
+    place.ctl("apply", neighbor, app_database=application.owner.url)
+    assert "another application is set up in this database: neighbor" in removal(place, application).check(NO).err
+    return removal(place, application, "--despite", "former,neighbor").check(YES).out
+
+
 @pytest.mark.default_for("postgresql", "mariadb")
 def test_removal__is_refused_by_the_command_and_by_an_earlier_script(place, application):
     """The obstacles share one set-up, because that takes longer than all of them."""
@@ -183,6 +192,8 @@ def test_removal__is_refused_by_the_command_and_by_an_earlier_script(place, appl
     application.write("[application]\nname = {name}\n[jobs]\n")
     assert "what the file lacks: guard contract" in removal(place, application).check(NO).err
     application.write(whole_file)
+    if not application.is_mysql:
+        application.run_as_administrator(try_neighbor_with_only_jobs(place, application))
 
 
 def test_removal__spares_the_applications_own_sql(place, application):
