@@ -30,8 +30,9 @@ static bool query(struct removal *removal, const char *sql, const struct app_rea
     return app_job_query(removal->plan->db, sql, NULL, 0, reader, &removal->error);
 }
 
+/* For a table of a missing database, MySQL 8 reports the database. */
 static bool lacks_table(const struct removal *removal) {
-    return strcmp(removal->error.code, "42P01") == 0;
+    return strcmp(removal->error.code, "42P01") == 0 || strcmp(removal->error.code, "3D000") == 0;
 }
 
 static void append_kinds(const struct removal *removal, enum setup_type type, struct buf *list) {
@@ -178,17 +179,36 @@ static const char *select_of(const char *name) {
     return strstr(cli_query(name), "SELECT");
 }
 
+static bool check_pins(struct removal *removal, const char *sql) {
+    return check(removal, "a run is in progress", "wait for its end", sql);
+}
+
+/* Another database's guard can have triggers here, whatever the file says. A login may be unable to read the guards,
+ * as after an earlier removal. That does not matter in a database without their triggers. */
+static bool check_mysql_guards(struct removal *removal) {
+    if (check(removal, "a guard has tables in this database and in another",
+              "give that name to 'leasectl guard remove', as an administrator. If it is another application's, that "
+              "one must then set it up again without this database's tables",
+              select_of("apply/removal_spanning_mysql")) &&
+        check_pins(removal, select_of("apply/removal_pins_mysql")))
+        return true;
+    return strcmp(removal->error.code, "42501") == 0 &&
+           check(removal, "this login may not read the guard of a trigger", "run this command as an administrator",
+                 "SELECT MIN(trigger_name) FROM information_schema.triggers WHERE trigger_schema = DATABASE() AND "
+                 "LEFT(trigger_name, 12) = 'lease_guard_'");
+}
+
+static bool check_guards(struct removal *removal) {
+    if (removal->is_mysql)
+        return check_mysql_guards(removal);
+    return !setup_file_has_guard(&removal->plan->file) || check_pins(removal, "SELECT min(run) FROM lease_guard.pinned");
+}
+
 static bool check_database(struct removal *removal) {
     const struct plan *plan = removal->plan;
-    const char *pins =
-        removal->is_mysql
-            ? "SELECT MIN(p.run) FROM lease_guard.intact_pins p JOIN lease_guard.pin_home h USING (fence) "
-              "WHERE h.home = DATABASE() AND p.until > UTC_TIMESTAMP(6)"
-            : "SELECT min(run) FROM lease_guard.pinned";
     for (const struct step *step = plan->steps; step < plan->steps + plan->count; step++)
         refuse(removal, "the database also serves what the file lacks", step->subject, SHARED);
-    return check_records(removal) && check_outbox(removal) &&
-           (!setup_file_has_guard(&plan->file) || check(removal, "a run is in progress", "wait for its end", pins)) &&
+    return check_records(removal) && check_outbox(removal) && check_guards(removal) &&
            check(removal, "your own SQL calls Leasehold", "take that call out, or the writes that reach it will fail",
                  select_of(removal->is_mysql ? "apply/removal_callers_mysql" : "apply/removal_callers")) &&
            (removal->is_mysql || check(removal, "a coordinator or a second application is in this database",

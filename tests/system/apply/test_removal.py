@@ -7,6 +7,7 @@ import pytest
 
 from adopters import application_on
 from leasectl import CONFIGURATION, NO, YES, Leasectl
+from outboxes import app_on
 from pages import snippet
 
 on_mysql = pytest.mark.parametrize("application", ["mariadb", "mysql"], indirect=True)
@@ -14,6 +15,12 @@ on_mysql = pytest.mark.parametrize("application", ["mariadb", "mysql"], indirect
 
 def removal(place, application, *words):
     return Leasectl.of(place, app_database=application.owner.url)("apply", application.file, "--print-removal", *words)
+
+
+@pytest.fixture
+def other(request, folder, application):
+    with application_on(request.node.callspec.params["application"], request, folder) as other:
+        yield other
 
 
 def schema_of(application):
@@ -112,7 +119,7 @@ def try_open_work(place, application, script):
     application.owner.query(f"DELETE FROM {outbox}")
 
 
-def try_run_in_progress(place, application, script):
+def try_run_in_progress(place, application, script, names_database=True):
     def call(routine, *arguments):
         marks = ", ".join(["%s"] * (2 + len(arguments)))
         verb = "CALL" if application.is_mysql else "SELECT * FROM"
@@ -122,7 +129,7 @@ def try_run_in_progress(place, application, script):
 
     ((fence,),) = place.database.query("SELECT nextval('lease.fence')")
     session, claim_id = application.user.session(), str(uuid.uuid4())
-    if application.is_mysql:
+    if application.is_mysql and names_database:
         session.query("SET @lease_guard_database = DATABASE()")
     assert call("open_pin", "settlement/night", "batch-1", 600_000) == "intact"
     assert call("pin_rows", "contract", '["1"]') == "pinned"
@@ -168,8 +175,22 @@ def try_neighbor_with_only_jobs(place, application):
     return removal(place, application, "--despite", "former,neighbor").check(YES).out
 
 
+def try_guard_of_another_database(request, place, application, script):
+    """Ends with the removal, which must leave that guard in force."""
+    with app_on(request.node.callspec.params["application"], request) as other:
+        other.query("CREATE TABLE album (id int PRIMARY KEY, document_id int)")
+        link = f"{application.admin.database.name}.document(id)=album(document_id)"
+        place.ctl("guard", "add", "album", "--type", "album", "--reference", link, app_database=other.url)
+        assert_both_refuse(place, application, script, "a guard has tables in this database and in another")
+        place.ctl("guard", "remove", f"album@{other.database.name}", app_database=application.admin.url)
+        place.ctl("guard", "add", "album", "--type", "album", app_database=other.url)
+        application.run_as_administrator(script)
+        place.ctl("guard", "check", app_database=other.url)
+        place.ctl("guard", "remove", "album", app_database=other.url)
+
+
 @pytest.mark.default_for("postgresql", "mariadb")
-def test_removal__is_refused_by_the_command_and_by_an_earlier_script(place, application):
+def test_removal__is_refused_by_the_command_and_by_an_earlier_script(request, place, application):
     """The obstacles share one set-up, because that takes longer than all of them."""
     application.set_up(place)
     application.owner.query(
@@ -192,7 +213,9 @@ def test_removal__is_refused_by_the_command_and_by_an_earlier_script(place, appl
     application.write("[application]\nname = {name}\n[jobs]\n")
     assert "what the file lacks: guard contract" in removal(place, application).check(NO).err
     application.write(whole_file)
-    if not application.is_mysql:
+    if application.is_mysql:
+        try_guard_of_another_database(request, place, application, script)
+    else:
         application.run_as_administrator(try_neighbor_with_only_jobs(place, application))
 
 
@@ -222,3 +245,39 @@ def test_script__refuses_after_a_guard_has_changed(place, application):
     application.edit("columns = rate", "columns = rate, memo")
     application.apply(place, by=application.admin).check(YES)
     assert_script_refuses(application, script, "print this script again")
+
+
+@on_mysql
+def test_removal__waits_for_a_run_that_has_not_named_its_database(place, application):
+    application.set_up(place)
+    try_run_in_progress(place, application, removal(place, application).check(YES).out, names_database=False)
+
+
+@on_mysql
+def test_guard_over_two_databases__stops_the_removal_of_both(place, application, other):
+    def removal_by_administrator(one):
+        return one.apply(place, "--print-removal", by=one.admin)
+
+    other.write("[application]\nname = {name}\n[jobs]\n")
+    other.apply(place).check(YES)
+    link = f"{other.admin.database.name}.document(id)=contract(rate)"
+    application.edit("child = share", f"child = share\nreference = {link}")
+    application.apply(place, by=application.admin).check(YES)
+    guard = f"contract@{application.admin.database.name}"
+    for one in application, other:
+        assert f"in this database and in another: {guard}" in removal_by_administrator(one).check(NO).err
+    assert "as an administrator" in removal(place, other).check(NO).err
+
+    place.ctl("guard", "remove", guard, app_database=application.admin.url)
+    for one in application, other:
+        one.run_as_administrator(removal_by_administrator(one).check(YES).out)
+        assert one.admin.query("SHOW TRIGGERS") == []
+
+
+@pytest.mark.parametrize("login", ["owner", "admin"])
+def test_records__can_be_dropped_after_the_removal(place, application, login):
+    application.set_up(place)
+    application.run_as_administrator(removal(place, application).check(YES).out)
+    later = application.apply(place, "--print-removal", "--drop-records", by=getattr(application, login))
+    application.run_as_administrator(later.check(YES).out)
+    assert "leasehold_" not in application.admin.dump()
