@@ -281,3 +281,13 @@ def test_records__can_be_dropped_after_the_removal(place, application, login):
     later = application.apply(place, "--print-removal", "--drop-records", by=getattr(application, login))
     application.run_as_administrator(later.check(YES).out)
     assert "leasehold_" not in application.admin.dump()
+
+
+@pytest.mark.parametrize("application", ["mysql"], indirect=True)
+def test_shared_login__keeps_what_an_application_with_only_jobs_needs(place, application, other):
+    other.write(f"[application]\nname = {{name}}\nlogin = {application.login}\n[jobs]\n")
+    for one in application, other:
+        one.apply(place, by=one.admin).check(YES)
+    application.run_as_administrator(application.apply(place, "--print-removal", by=application.admin).check(YES).out)
+    assert application.admin.query("SHOW DATABASES LIKE 'lease_guard'") == []
+    application.user.query("SELECT * FROM performance_schema.metadata_locks")

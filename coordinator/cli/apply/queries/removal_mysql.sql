@@ -4,6 +4,8 @@ CREATE PROCEDURE remove_leasehold() SQL SECURITY INVOKER
 this: BEGIN
   DECLARE v_type, v_table, v_annex, v_statement varchar(1000) CHARSET utf8mb4 COLLATE utf8mb4_bin;
   DECLARE v_is_shared, v_has_keys boolean DEFAULT false;
+  -- An application that has only jobs needs neither of the server's two databases, but reads the server's locks.
+  DECLARE v_has_other_jobs boolean DEFAULT EXISTS (SELECT 1 FROM information_schema.tables WHERE table_name = 'leasehold_job' AND table_schema <> DATABASE());
   -- A login that also works in another database keeps its grants on what the server's databases share.
   DECLARE revocations CURSOR FOR
     WITH granted (grantee, db, object, privilege) AS (
@@ -19,7 +21,7 @@ this: BEGIN
      WHERE db IN ('lease_gate', 'lease_guard') AND NOT v_is_shared
         OR db IN ('lease_gate', 'lease_guard') AND is_local AND (is_named OR privilege IN ('SELECT', 'EXECUTE'))
            AND HEX(REPLACE(grantee, '''', '')) NOT IN (SELECT HEX(definer) FROM information_schema.routines WHERE routine_schema IN ('lease_gate', 'lease_guard'))
-        OR db = 'performance_schema' AND object = 'metadata_locks' AND is_named AND (is_local OR NOT v_is_shared)
+        OR db = 'performance_schema' AND object = 'metadata_locks' AND is_named AND (is_local OR NOT (v_is_shared OR v_has_other_jobs))
         OR db = DATABASE() AND object REGEXP '^leasehold_(outbox|fate|forwarder|source)$'
         OR db = DATABASE() AND object REGEXP '^leasehold_(job|due|transfer|return)$' AND (is_named OR @leasehold_drops_records)
         OR db = DATABASE() AND privilege = 'EXECUTE' AND is_named AND NOT creates_routines
