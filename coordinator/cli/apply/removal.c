@@ -264,7 +264,7 @@ static bool append_script(struct removal *removal, struct buf *sql) {
                 setup_file_get(&removal->plan->file, "name"), removal->drops_records ? "DELETES" : "keeps",
                 script_get_command(removal->plan));
     if (removal->is_mysql) {
-        buf_append_text(sql, "SET NAMES utf8mb4;\nSET lock_wait_timeout = 3;\n");
+        buf_append_text(sql, "SET NAMES utf8mb4;\nSET lock_wait_timeout = 3, @leasehold_refusal = NULL;\n");
         append_settings(removal, sql);
         buf_appendf(sql, "SET @leasehold_refusal = COALESCE(%s '');\n%s\n%s\n%s", buf_text(&removal->checks),
                     cli_query("apply/removal_refuse_mysql"), buf_text(&removal->drops),

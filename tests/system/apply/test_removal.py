@@ -1,5 +1,6 @@
 """The script of `leasectl apply --print-removal`."""
 
+import contextlib
 import re
 import uuid
 
@@ -7,6 +8,7 @@ import pytest
 
 from adopters import application_on
 from leasectl import CONFIGURATION, NO, YES, Leasectl
+from mysql_guard import run_client
 from outboxes import app_on
 from pages import snippet
 
@@ -149,8 +151,13 @@ def try_application_in_another_schema(place, application, script):
 
 
 def try_trigger_that_the_script_lacks(application, script):
+    """A client that goes on after the refusal must drop nothing either."""
+    database, triggers = application.admin.database, len(application.admin.query("SHOW TRIGGERS"))
     application.admin.query("CREATE TRIGGER lease_guard_late BEFORE INSERT ON document FOR EACH ROW DO 0")
     assert_script_refuses(application, script, "print this script again, as the owner")
+    with contextlib.suppress(AssertionError):  # The clients differ in their exit status.
+        run_client(database.server, "mysql", "--force", database.name, given=script)
+    assert len(application.admin.query("SHOW TRIGGERS")) == triggers + 1
     application.admin.query("DROP TRIGGER lease_guard_late")
 
 

@@ -89,3 +89,4 @@ END //
 DELIMITER ;
 CALL remove_leasehold();
 DROP PROCEDURE remove_leasehold;
+SET SESSION TRANSACTION READ WRITE;
