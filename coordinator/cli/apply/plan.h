@@ -66,6 +66,8 @@ extern const struct step_type step_kind, step_guard, step_fenced, step_open_tabl
 
 /* Records which settings the file has declared for a kind that is in place, unless the kind is another database's. */
 bool step_kind_remember(struct plan *plan, struct step *step) MUST_USE;
+/* Appends the other application or database to which the step's kind belongs, if there is one. */
+bool step_kind_find_owner(struct plan *plan, struct step *step, struct buf *owner) MUST_USE;
 
 /* Appends every grant of the file's logins, also those that they have. */
 void step_privileges_write_all(const struct plan *plan, struct buf *script);

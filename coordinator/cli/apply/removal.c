@@ -3,10 +3,10 @@
 
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/appdb/app_privileges.h"
+#include "coordinator/cli/apply/removal_commands.h"
 #include "coordinator/cli/apply/scripts.h"
 #include "coordinator/cli/apply/setup_query.h"
 #include "coordinator/cli/cli_query.h"
-#include "coordinator/report/text.h"
 
 #include <jansson.h>
 #include <stdlib.h>
@@ -284,46 +284,23 @@ static bool append_script(struct removal *removal, struct buf *sql) {
     return true;
 }
 
-/* ---- what is left to do ---- */
-
-static void add_retirement(void *commands, const struct app_row *row) {
-    buf_append_text(commands, "\n  leasectl retire ");
-    text_append_shell_word(commands, row->values[0]);
-    buf_append_text(commands, " --actor NAME --reason TEXT");
-}
-
-static bool append_commands(struct removal *removal, struct buf *commands) {
-    const struct setup_file *file = &removal->plan->file;
-    const char *jobs =
-        removal->is_mysql
-            ? "SELECT DISTINCT SUBSTRING_INDEX(run, '/', 2) FROM leasehold_job WHERE run NOT LIKE '%/~%' ORDER BY 1"
-            : "SELECT DISTINCT substring(run FROM '^[^/]*/?[^/]*') FROM leasehold_job WHERE run NOT LIKE '%/~%' ORDER "
-              "BY 1";
-    for (const struct setup_section *one = file->sections; one < file->sections + file->count; one++)
-        if (setup_section_is_queue(one))
-            buf_appendf(commands, "\n  leasectl kind set %s --outbox-of ''", one->name);
-    buf_appendf(commands, "\n  leasectl apply --dismiss %s", setup_file_get(file, "name"));
-    return query(removal, jobs, &(struct app_reader){add_retirement, commands}) || lacks_table(removal);
-}
-
 static enum cli_exit print(struct removal *removal) {
     struct cli *cli = removal->plan->cli;
     struct buf sql = BUF_INIT, commands = BUF_INIT;
-    bool is_ok = (!removal->is_mysql || list_mysql_drops(removal)) && append_script(removal, &sql) &&
-                 append_commands(removal, &commands);
-    if (is_ok) {
+    const char *dropped = db_text(removal->facts, 0, DROPPED_TRANSFERS, NULL);
+    bool is_ok = (!removal->is_mysql || list_mysql_drops(removal)) && append_script(removal, &sql);
+    enum cli_exit code = is_ok ? removal_commands_append(removal->plan, &commands) : app_db_fail(cli, &removal->error);
+    if (code == CLI_YES) {
         fputs(buf_text(&sql), cli->out);
-        const char *dropped = db_text(removal->facts, 0, DROPPED_TRANSFERS, NULL);
         if (strcmp(dropped, "0") != 0)
             cli_note(cli,
                      "warning: %s cancelled or dismissed transfers stay unpaid; see 'leasectl transfer count KIND/JOB'",
                      dropped);
-        fprintf(cli->err, "After the script, tell the coordinator to expect nothing more of this application:%s\n",
-                buf_text(&commands));
+        fputs(buf_text(&commands), cli->err);
     }
     buf_release(&sql);
     buf_release(&commands);
-    return is_ok ? CLI_YES : app_db_fail(cli, &removal->error);
+    return code;
 }
 
 enum cli_exit removal_print(struct plan *plan, bool drops_records) {

@@ -84,7 +84,7 @@ static bool append_defaults(struct plan *plan, struct step *step, struct buf *js
     return append_columns(plan, step, &call, json);
 }
 
-static bool find_owner(struct plan *plan, struct step *step, struct comparison *comparison) {
+bool step_kind_find_owner(struct plan *plan, struct step *step, struct buf *owner) {
     struct outbox_source source = {0};
     struct db_result *row = NULL;
     struct error error;
@@ -104,10 +104,16 @@ static bool find_owner(struct plan *plan, struct step *step, struct comparison *
                                       NULL};
     if (!setup_query(plan->coordinator, cli_query("apply/kind_owner"), parameters, &row, &error))
         return step_fail_in_leasehold(step, &error);
-    buf_append_text(&comparison->owner, db_text(row, 0, 0, NULL));
+    buf_append_text(owner, db_text(row, 0, 0, NULL));
+    db_result_free(row);
+    return true;
+}
+
+static bool find_owner(struct plan *plan, struct step *step, struct comparison *comparison) {
+    if (!step_kind_find_owner(plan, step, &comparison->owner))
+        return false;
     if (comparison->owner.size == 0 && *column(comparison, RIVAL) != '\0')
         buf_appendf(&comparison->owner, "the application %s", column(comparison, RIVAL));
-    db_result_free(row);
     return true;
 }
 

@@ -320,6 +320,19 @@ def test_removal__refuses_a_script_from_before_a_redo(old, bank):
     assert "sealed or redone" in getattr(refusal.value, "stderr", str(refusal.value))
 
 
+def test_removal_of_a_copy__leaves_productions_kind_and_job_alone(old, request):
+    def commands(app):
+        printed = old.ctl("apply", old.file, "--print-removal", "--app-database", app.url).check(YES).err
+        assert "Skip a command if another database" in printed
+        return [shlex.split(command)[0] for command in printed.split("\n  leasectl ")[1:]]
+
+    assert settle(old, "may") == "FINISHED"
+    with app_on(request.node.callspec.params["old"], request) as copy:
+        copy.load(old.app.dump())
+        assert commands(copy) == ["apply"]
+        assert sorted(commands(old.app)) == ["apply", "kind", "retire"]
+
+
 def test_removal__waits_for_held_transfers_until_they_are_cancelled(old, bank):
     def removal():
         return old.ctl("apply", old.file, "--print-removal")
