@@ -138,7 +138,8 @@ static void release(struct revocation *revocation) {
     buf_release(&revocation->script);
 }
 
-/* During a rolling deployment, the application's older processes still need their login. */
+/* During a rolling deployment, the application's older processes still need their login. If the file keeps that login
+ * for its other work, nothing tells those processes from the ones that may stay. */
 static bool wait_if_connected(struct plan *plan, struct step *step) {
     const char *sql = plan->dialect == APP_MYSQL
                           ? "SELECT 1 FROM information_schema.processlist WHERE user = SUBSTRING_INDEX($1, '@', 1) AND "
@@ -151,7 +152,7 @@ static bool wait_if_connected(struct plan *plan, struct step *step) {
     step->is_tolerated = is_connected;
     return !is_connected || step_set(step, STEP_DIFFERS,
                                      "it is still connected, and keeps its privileges. Run this command again once "
-                                     "its programs use the new login");
+                                     "its programs use the new login, and while any others that use it are stopped");
 }
 
 bool step_former_login_is_asked(const struct plan *plan, const struct step *step) {
@@ -181,7 +182,7 @@ static bool look(struct plan *plan, struct step *step) {
         offer_revocation(plan, step, &revocation);
     } else if (is_ok && revocation.is_due) {
         step_set(step, STEP_OUTDATED, "it loses the privileges that the file no longer gives it");
-        is_ok = revocation.kept_uses != 0 || wait_if_connected(plan, step);
+        is_ok = wait_if_connected(plan, step);
     } else if (is_ok && is_unseen) {
         step_set(step, STEP_UNSEEN, "only an administrator sees its privileges; --print-sql prints what revokes them");
     } else if (is_ok) {
@@ -219,7 +220,7 @@ static bool print(struct plan *plan, struct step *step, struct buf *sql) {
     bool is_ok = prepare(plan, step, &revocation);
     buf_append_text(sql, "-- The next statements revoke what the file no longer gives to a login. Programs that still "
                          "use it will fail.\n");
-    if (plan->dialect == APP_MYSQL && revocation.kept_uses == 0)
+    if (plan->dialect == APP_MYSQL)
         print_connection_check(plan, step, sql);
     step_print_script(plan, &revocation.script, sql);
     release(&revocation);

@@ -182,6 +182,25 @@ def test_former_login__keeps_its_privileges_only_while_it_is_connected(place, ap
     new.session().enqueue(application.files, "b.png").commit()
 
 
+def test_login_that_stays_the_forwarders__loses_nothing_while_it_is_connected(place, application):
+    application.set_up(place)
+    application.add_login(f"new_{application.tag}")
+    application.edit(f"login = {application.login}", f"login = new_{application.tag}\nforwarder_login = {application.login}")
+    revoke = ("--revoke", application.login)
+    session = application.user.session()
+    assert "still connected" in application.apply(place, *revoke, by=application.admin).check(YES).err
+    if application.is_mysql:
+        application.apply(place, *revoke).check(PERMISSION)
+        with pytest.raises(AssertionError, match="still connected"):
+            application.run_as_administrator(application.script.read_text(encoding="utf-8"))
+    session.query("DELETE FROM leasehold_transfer")
+    application.user.ending.close()
+
+    eventually(lambda: "still connected" not in application.apply(place, *revoke, by=application.admin).check(YES).err)
+    with pytest.raises((psycopg2.Error, pymysql.Error), match="denied"):
+        application.user.query("DELETE FROM leasehold_transfer")
+
+
 @pytest.mark.default_for("postgresql")
 def test_second_login__locks_nobody_out_until_the_advice_is_run(place, application):
     application.set_up(place)
