@@ -1,4 +1,7 @@
-"""The script of `leasectl apply --print-removal`."""
+"""The script of `leasectl apply --print-removal`.
+
+The tests in which MySQL's shared databases must go come first, because later tests leave their guards on the server.
+"""
 
 import contextlib
 import re
@@ -84,6 +87,26 @@ def test_removal__restores_the_schema_and_leaves_another_application_alone(reque
             interrupt_removal_at(table, place, application)
         application.run_as_administrator(removal(place, application, "--drop-records").check(YES).out)
         assert schema_of(application) == at_first
+
+
+@pytest.mark.parametrize("login", ["owner", "admin"])
+def test_records__can_be_dropped_after_the_removal(place, application, login):
+    application.set_up(place)
+    application.run_as_administrator(removal(place, application).check(YES).out)
+    assert not application.is_mysql or application.admin.query("SHOW DATABASES LIKE 'lease_guard'") == []
+    later = application.apply(place, "--print-removal", "--drop-records", by=getattr(application, login))
+    application.run_as_administrator(later.check(YES).out)
+    assert "leasehold_" not in application.admin.dump()
+
+
+@pytest.mark.parametrize("application", ["mysql"], indirect=True)
+def test_shared_login__keeps_what_an_application_with_only_jobs_needs(place, application, other):
+    other.write(f"[application]\nname = {{name}}\nlogin = {application.login}\n[jobs]\n")
+    for one in application, other:
+        one.apply(place, by=one.admin).check(YES)
+    application.run_as_administrator(application.apply(place, "--print-removal", by=application.admin).check(YES).out)
+    assert application.admin.query("SHOW DATABASES LIKE 'lease_guard'") == []
+    application.user.query("SELECT * FROM performance_schema.metadata_locks")
 
 
 def assert_script_refuses(application, script, cause):
@@ -279,22 +302,3 @@ def test_guard_over_two_databases__stops_the_removal_of_both(place, application,
     for one in application, other:
         one.run_as_administrator(removal_by_administrator(one).check(YES).out)
         assert one.admin.query("SHOW TRIGGERS") == []
-
-
-@pytest.mark.parametrize("login", ["owner", "admin"])
-def test_records__can_be_dropped_after_the_removal(place, application, login):
-    application.set_up(place)
-    application.run_as_administrator(removal(place, application).check(YES).out)
-    later = application.apply(place, "--print-removal", "--drop-records", by=getattr(application, login))
-    application.run_as_administrator(later.check(YES).out)
-    assert "leasehold_" not in application.admin.dump()
-
-
-@pytest.mark.parametrize("application", ["mysql"], indirect=True)
-def test_shared_login__keeps_what_an_application_with_only_jobs_needs(place, application, other):
-    other.write(f"[application]\nname = {{name}}\nlogin = {application.login}\n[jobs]\n")
-    for one in application, other:
-        one.apply(place, by=one.admin).check(YES)
-    application.run_as_administrator(application.apply(place, "--print-removal", by=application.admin).check(YES).out)
-    assert application.admin.query("SHOW DATABASES LIKE 'lease_guard'") == []
-    application.user.query("SELECT * FROM performance_schema.metadata_locks")
