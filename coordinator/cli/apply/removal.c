@@ -105,8 +105,13 @@ static bool read_facts(struct removal *removal) {
     char *unsent = memory_or_exit(json_dumps(removal->unsent, JSON_COMPACT));
     char *sealed = memory_or_exit(json_dumps(removal->sealed, JSON_COMPACT));
     const char *despite = arguments_text(&plan->cli->arguments, "despite");
-    const char *const parameters[] = {buf_text(&kinds), setup_file_get(&plan->file, "name"), plan->database.text, unsent,
-                                      sealed, despite != NULL ? despite : "", NULL};
+    const char *const parameters[] = {buf_text(&kinds),
+                                      setup_file_get(&plan->file, "name"),
+                                      plan->database.text,
+                                      unsent,
+                                      sealed,
+                                      despite != NULL ? despite : "",
+                                      NULL};
     bool is_ok =
         setup_query(plan->coordinator, cli_query("apply/removal_facts"), parameters, &removal->facts, &removal->error);
     free(unsent);
@@ -201,7 +206,8 @@ static bool check_mysql_guards(struct removal *removal) {
 static bool check_guards(struct removal *removal) {
     if (removal->is_mysql)
         return check_mysql_guards(removal);
-    return !setup_file_has_guard(&removal->plan->file) || check_pins(removal, "SELECT min(run) FROM lease_guard.pinned");
+    return !setup_file_has_guard(&removal->plan->file) ||
+           check_pins(removal, "SELECT min(run) FROM lease_guard.pinned");
 }
 
 static bool check_database(struct removal *removal) {

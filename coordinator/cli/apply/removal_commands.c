@@ -1,4 +1,5 @@
-/* See removal_commands.h. A staging copy has production's file and records, so neither proves that a name is its own. */
+/* See removal_commands.h. A staging copy has production's file and records, so neither proves that a name is its own.
+ */
 #include "coordinator/cli/apply/removal_commands.h"
 
 #include "coordinator/cli/appdb/app_job.h"

@@ -185,7 +185,9 @@ def test_former_login__keeps_its_privileges_only_while_it_is_connected(place, ap
 def test_login_that_stays_the_forwarders__loses_nothing_while_it_is_connected(place, application):
     application.set_up(place)
     application.add_login(f"new_{application.tag}")
-    application.edit(f"login = {application.login}", f"login = new_{application.tag}\nforwarder_login = {application.login}")
+    application.edit(
+        f"login = {application.login}", f"login = new_{application.tag}\nforwarder_login = {application.login}"
+    )
     revoke = ("--revoke", application.login)
     session = application.user.session()
     assert "still connected" in application.apply(place, *revoke, by=application.admin).check(YES).err
