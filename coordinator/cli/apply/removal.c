@@ -3,22 +3,22 @@
 
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/appdb/app_privileges.h"
+#include "coordinator/cli/apply/removal_commands.h"
 #include "coordinator/cli/apply/scripts.h"
 #include "coordinator/cli/apply/setup_query.h"
 #include "coordinator/cli/cli_query.h"
-#include "coordinator/report/text.h"
 
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
 /* The columns of apply/removal_facts.sql. */
-enum { OPEN_TRANSFER, DROPPED_TRANSFERS, NEIGHBOR, UNEXPLAINED_TRANSFER, UNRELEASED_PERIOD };
+enum { OPEN_TRANSFER, DROPPED_TRANSFERS, NEIGHBOR, UNEXPLAINED_TRANSFER, UNRELEASED_PERIOD, JOB_WITHOUT_RELEASE };
 
 struct removal {
     struct plan *plan;
     bool is_mysql, drops_records;
-    struct db_result *facts; /* NULL without the coordinator's database */
+    struct db_result *facts;
     json_t *unsent, *sealed; /* the names of transfers and of periods in the application's record */
     struct buf checks;       /* the arguments of COALESCE, each followed by a comma */
     struct buf drops;        /* of MySQL's triggers and procedures, which no procedure can drop */
@@ -30,8 +30,9 @@ static bool query(struct removal *removal, const char *sql, const struct app_rea
     return app_job_query(removal->plan->db, sql, NULL, 0, reader, &removal->error);
 }
 
+/* For a table of a missing database, MySQL 8 reports the database. */
 static bool lacks_table(const struct removal *removal) {
-    return strcmp(removal->error.code, "42P01") == 0;
+    return strcmp(removal->error.code, "42P01") == 0 || strcmp(removal->error.code, "3D000") == 0;
 }
 
 static void append_kinds(const struct removal *removal, enum setup_type type, struct buf *list) {
@@ -73,14 +74,28 @@ static void add_name(void *names, const struct app_row *row) {
     json_array_append_new(names, memory_or_exit(json_string_nocheck(row->values[0])));
 }
 
-/* Reads names that only the coordinator can judge. The script cannot ask it, so it refuses if there are more by then.
- */
-static bool read_names(struct removal *removal, const char *cause, const char *sql, json_t *names) {
-    if (!query(removal, sql, &(struct app_reader){add_name, names}))
-        return lacks_table(removal);
-    buf_appendf(&removal->checks, "\n  CASE WHEN (SELECT COUNT(*) FROM (%s) n) > %zu\n       THEN '%s' END,", sql,
-                json_array_size(names), cause);
-    return true;
+/* Makes the script refuse unless the query still returns its present value, which must need no quoting. */
+static bool expect_same(struct removal *removal, const char *cause, const char *sql) {
+    struct buf value = BUF_INIT;
+    bool is_ok = query(removal, sql, &(struct app_reader){step_list_rows, &value});
+    if (is_ok)
+        buf_appendf(&removal->checks, "\n  CASE WHEN (%s) <> '%s'\n       THEN '%s' END,", sql, buf_text(&value),
+                    cause);
+    buf_release(&value);
+    return is_ok;
+}
+
+/* Reads the names of rows that only the coordinator can judge. The script cannot ask it, so it refuses if those rows
+ * have changed by then. A redo leaves their number as it is, but raises a fence. */
+static bool read_names(struct removal *removal, const char *cause, const char *name, const char *rows, json_t *names) {
+    struct buf summary = BUF_INIT, list = BUF_INIT;
+    buf_appendf(&summary, "SELECT CONCAT_WS(' ', COUNT(*), SUM(fence)) FROM %s", rows);
+    buf_appendf(&list, "SELECT %s FROM %s", name, rows);
+    bool is_ok = expect_same(removal, cause, buf_text(&summary)) &&
+                 query(removal, buf_text(&list), &(struct app_reader){add_name, names});
+    buf_release(&summary);
+    buf_release(&list);
+    return is_ok || lacks_table(removal);
 }
 
 static bool read_facts(struct removal *removal) {
@@ -89,8 +104,14 @@ static bool read_facts(struct removal *removal) {
     append_kinds(removal, SETUP_TRANSFERS, &kinds);
     char *unsent = memory_or_exit(json_dumps(removal->unsent, JSON_COMPACT));
     char *sealed = memory_or_exit(json_dumps(removal->sealed, JSON_COMPACT));
-    const char *const parameters[] = {
-        buf_text(&kinds), setup_file_get(&plan->file, "name"), plan->database.text, unsent, sealed, NULL};
+    const char *despite = arguments_text(&plan->cli->arguments, "despite");
+    const char *const parameters[] = {buf_text(&kinds),
+                                      setup_file_get(&plan->file, "name"),
+                                      plan->database.text,
+                                      unsent,
+                                      sealed,
+                                      despite != NULL ? despite : "",
+                                      NULL};
     bool is_ok =
         setup_query(plan->coordinator, cli_query("apply/removal_facts"), parameters, &removal->facts, &removal->error);
     free(unsent);
@@ -107,14 +128,6 @@ static void refuse_fact(struct removal *removal, size_t column, const char *caus
 
 /* Only the coordinator knows that an operator has stopped a transfer, or closed a period that was never released. */
 static bool check_coordinator(struct removal *removal) {
-    if (removal->plan->coordinator == NULL) {
-        if (json_array_size(removal->unsent) > 0)
-            refuse(removal, UNRECORDED, json_string_value(json_array_get(removal->unsent, 0)), PAY_FIRST);
-        if (json_array_size(removal->sealed) > 0)
-            cli_note(removal->plan->cli,
-                     "warning: a period that waits for its approval would stay unpaid; add --database to check");
-        return true;
-    }
     if (!read_facts(removal))
         return false;
     refuse_fact(removal, OPEN_TRANSFER, "a transfer is unpaid", PAY_FIRST);
@@ -122,26 +135,23 @@ static bool check_coordinator(struct removal *removal) {
     refuse_fact(
         removal, UNRELEASED_PERIOD, "a sealed period is not released",
         "approve it and let it be paid, or give that name to 'leasectl close' with --paid-elsewhere or --abandoned");
-    if (removal->drops_records)
-        refuse_fact(removal, NEIGHBOR, "the records also belong to another application", "leave --drop-records out");
+    refuse_fact(removal, JOB_WITHOUT_RELEASE, "a job has sealed a period, but no release was ever called for it",
+                "call its release, and let it pay. If the job pays by other means, such as a batch file, or is to pay "
+                "nobody, give that name to --despite");
+    refuse_fact(removal, NEIGHBOR, "another application is set up in this database",
+                "it needs the set-up, so remove only your guards, with 'leasectl guard remove'. If that is a former "
+                "name of this application, or if it leaves too, give that name to --despite");
     return true;
-}
-
-static const char *count_dropped(const struct removal *removal) {
-    return removal->facts != NULL ? db_text(removal->facts, 0, DROPPED_TRANSFERS, NULL) : "0";
 }
 
 static bool check_records(struct removal *removal) {
     return check(removal, "a period is running or unfinished",
                  "let its job finish it, or close it with 'leasectl close'",
                  "SELECT MIN(run) FROM leasehold_job WHERE part = '' AND state IN ('working', 'mixed')") &&
-           read_names(
-               removal, UNRECORDED,
-               "SELECT CONCAT(run, '/', payee) AS name FROM leasehold_transfer WHERE state <> 'sent' AND amount <> '0'",
-               removal->unsent) &&
-           read_names(removal, "a period was sealed; print a new script",
-                      "SELECT run FROM leasehold_job WHERE part = '' AND last_position LIKE '%\"seal\"%'",
-                      removal->sealed);
+           read_names(removal, UNRECORDED "; print a new script", "CONCAT(run, '/', payee)",
+                      "leasehold_transfer WHERE state <> 'sent' AND amount <> '0'", removal->unsent) &&
+           read_names(removal, "a period was sealed or redone; print a new script", "run",
+                      "leasehold_job WHERE part = '' AND last_position LIKE '%\"seal\"%'", removal->sealed);
 }
 
 /* A deletion that still waits for its delay is no obstacle, because its file simply stays. */
@@ -174,17 +184,37 @@ static const char *select_of(const char *name) {
     return strstr(cli_query(name), "SELECT");
 }
 
+static bool check_pins(struct removal *removal, const char *sql) {
+    return check(removal, "a run is in progress", "wait for its end", sql);
+}
+
+/* Another database's guard can have triggers here, whatever the file says. A login may be unable to read the guards,
+ * as after an earlier removal. That does not matter in a database without their triggers. */
+static bool check_mysql_guards(struct removal *removal) {
+    if (check(removal, "a guard has tables in this database and in another",
+              "give that name to 'leasectl guard remove', as an administrator. If it is another application's, that "
+              "one must then set it up again without this database's tables",
+              select_of("apply/removal_spanning_mysql")) &&
+        check_pins(removal, select_of("apply/removal_pins_mysql")))
+        return true;
+    return strcmp(removal->error.code, "42501") == 0 &&
+           check(removal, "this login may not read the guard of a trigger", "run this command as an administrator",
+                 "SELECT MIN(trigger_name) FROM information_schema.triggers WHERE trigger_schema = DATABASE() AND "
+                 "LEFT(trigger_name, 12) = 'lease_guard_'");
+}
+
+static bool check_guards(struct removal *removal) {
+    if (removal->is_mysql)
+        return check_mysql_guards(removal);
+    return !setup_file_has_guard(&removal->plan->file) ||
+           check_pins(removal, "SELECT min(run) FROM lease_guard.pinned");
+}
+
 static bool check_database(struct removal *removal) {
     const struct plan *plan = removal->plan;
-    const char *pins =
-        removal->is_mysql
-            ? "SELECT MIN(p.run) FROM lease_guard.intact_pins p JOIN lease_guard.pin_home h USING (fence) "
-              "WHERE h.home = DATABASE() AND p.until > UTC_TIMESTAMP(6)"
-            : "SELECT min(run) FROM lease_guard.pinned";
     for (const struct step *step = plan->steps; step < plan->steps + plan->count; step++)
         refuse(removal, "the database also serves what the file lacks", step->subject, SHARED);
-    return check_records(removal) && check_outbox(removal) &&
-           (!setup_file_has_guard(&plan->file) || check(removal, "a run is in progress", "wait for its end", pins)) &&
+    return check_records(removal) && check_outbox(removal) && check_guards(removal) &&
            check(removal, "your own SQL calls Leasehold", "take that call out, or the writes that reach it will fail",
                  select_of(removal->is_mysql ? "apply/removal_callers_mysql" : "apply/removal_callers")) &&
            (removal->is_mysql || check(removal, "a coordinator or a second application is in this database",
@@ -198,19 +228,15 @@ static void add_statement(void *script, const struct app_row *row) {
     buf_appendf(script, "%s;\n", row->values[0]);
 }
 
-/* The login that prints the script may not see every trigger. */
+/* The login that prints the script may not see every trigger, and a guard that changes gets triggers of other names. */
 static bool list_mysql_drops(struct removal *removal) {
     const char *sql = select_of("apply/removal_drops_mysql");
-    size_t count = 0;
-    if (!query(removal, sql, &(struct app_reader){add_statement, &removal->drops}))
-        return false;
-    for (const char *at = buf_text(&removal->drops); *at != '\0'; at++)
-        count += *at == '\n';
-    buf_appendf(&removal->checks,
-                "\n  CASE WHEN (SELECT COUNT(*) FROM (%s) d) > %zu\n       THEN 'print this script again, as the owner "
-                "of the tables' END,",
-                sql, count);
-    return true;
+    struct buf summary = BUF_INIT;
+    buf_appendf(&summary, "SELECT CONCAT_WS(' ', COUNT(*), SUM(CRC32(statement))) FROM (%s) d", sql);
+    bool is_ok = expect_same(removal, "print this script again, as the owner of the tables", buf_text(&summary)) &&
+                 query(removal, sql, &(struct app_reader){add_statement, &removal->drops});
+    buf_release(&summary);
+    return is_ok;
 }
 
 static void append_settings(const struct removal *removal, struct buf *sql) {
@@ -234,12 +260,7 @@ static void append_settings(const struct removal *removal, struct buf *sql) {
 static bool add_place_check(struct removal *removal) {
     const char *sql =
         removal->is_mysql ? "SELECT HEX(DATABASE())" : "SELECT encode(convert_to(current_database(), 'UTF8'), 'hex')";
-    struct buf name = BUF_INIT;
-    bool is_ok = query(removal, sql, &(struct app_reader){step_list_rows, &name});
-    buf_appendf(&removal->checks, "\n  CASE WHEN (%s) <> '%s' THEN 'this script is for another database' END,", sql,
-                buf_text(&name));
-    buf_release(&name);
-    return is_ok;
+    return expect_same(removal, "this script is for another database", sql);
 }
 
 static bool append_script(struct removal *removal, struct buf *sql) {
@@ -249,7 +270,7 @@ static bool append_script(struct removal *removal, struct buf *sql) {
                 setup_file_get(&removal->plan->file, "name"), removal->drops_records ? "DELETES" : "keeps",
                 script_get_command(removal->plan));
     if (removal->is_mysql) {
-        buf_append_text(sql, "SET NAMES utf8mb4;\nSET lock_wait_timeout = 3;\n");
+        buf_append_text(sql, "SET NAMES utf8mb4;\nSET lock_wait_timeout = 3, @leasehold_refusal = NULL;\n");
         append_settings(removal, sql);
         buf_appendf(sql, "SET @leasehold_refusal = COALESCE(%s '');\n%s\n%s\n%s", buf_text(&removal->checks),
                     cli_query("apply/removal_refuse_mysql"), buf_text(&removal->drops),
@@ -269,45 +290,23 @@ static bool append_script(struct removal *removal, struct buf *sql) {
     return true;
 }
 
-/* ---- what is left to do ---- */
-
-static void add_retirement(void *commands, const struct app_row *row) {
-    buf_append_text(commands, "\n  leasectl retire ");
-    text_append_shell_word(commands, row->values[0]);
-    buf_append_text(commands, " --actor NAME --reason TEXT");
-}
-
-static bool append_commands(struct removal *removal, struct buf *commands) {
-    const struct setup_file *file = &removal->plan->file;
-    const char *jobs =
-        removal->is_mysql
-            ? "SELECT DISTINCT SUBSTRING_INDEX(run, '/', 2) FROM leasehold_job WHERE run NOT LIKE '%/~%' ORDER BY 1"
-            : "SELECT DISTINCT substring(run FROM '^[^/]*/?[^/]*') FROM leasehold_job WHERE run NOT LIKE '%/~%' ORDER "
-              "BY 1";
-    for (const struct setup_section *one = file->sections; one < file->sections + file->count; one++)
-        if (setup_section_is_queue(one))
-            buf_appendf(commands, "\n  leasectl kind set %s --outbox-of ''", one->name);
-    buf_appendf(commands, "\n  leasectl apply --dismiss %s", setup_file_get(file, "name"));
-    return query(removal, jobs, &(struct app_reader){add_retirement, commands}) || lacks_table(removal);
-}
-
 static enum cli_exit print(struct removal *removal) {
     struct cli *cli = removal->plan->cli;
     struct buf sql = BUF_INIT, commands = BUF_INIT;
-    bool is_ok = (!removal->is_mysql || list_mysql_drops(removal)) && append_script(removal, &sql) &&
-                 append_commands(removal, &commands);
-    if (is_ok) {
+    const char *dropped = db_text(removal->facts, 0, DROPPED_TRANSFERS, NULL);
+    bool is_ok = (!removal->is_mysql || list_mysql_drops(removal)) && append_script(removal, &sql);
+    enum cli_exit code = is_ok ? removal_commands_append(removal->plan, &commands) : app_db_fail(cli, &removal->error);
+    if (code == CLI_YES) {
         fputs(buf_text(&sql), cli->out);
-        if (strcmp(count_dropped(removal), "0") != 0)
+        if (strcmp(dropped, "0") != 0)
             cli_note(cli,
                      "warning: %s cancelled or dismissed transfers stay unpaid; see 'leasectl transfer count KIND/JOB'",
-                     count_dropped(removal));
-        fprintf(cli->err, "After the script, tell the coordinator to expect nothing more of this application:%s\n",
-                buf_text(&commands));
+                     dropped);
+        fputs(buf_text(&commands), cli->err);
     }
     buf_release(&sql);
     buf_release(&commands);
-    return is_ok ? CLI_YES : app_db_fail(cli, &removal->error);
+    return code;
 }
 
 enum cli_exit removal_print(struct plan *plan, bool drops_records) {

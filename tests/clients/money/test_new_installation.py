@@ -148,6 +148,7 @@ def test_transfers__are_held_until_adopted_and_nobody_is_paid_again(old, install
     payer.work("transfers", "no")
     release(payer, "2026-06")
     eventually(lambda: is_sent("2026-06") and old.problems("transfer_refused") and len(old.app.keys()) == 1, 60)
+    assert "a transfer is unpaid" in old.ctl("apply", old.file, "--print-removal").check(NO).err
     forwarder.kill()
     release(payer, "2026-07")
     old.ending.close()
@@ -281,19 +282,55 @@ def test_two_applications__are_each_adopted_and_skip_no_write(install, request, 
 
 @pytest.mark.default_for("postgresql")
 def test_removal__waits_for_a_period_that_is_not_approved(old, bank):
-    def removal():
-        return old.ctl("apply", old.file, "--print-removal")
+    def removal(*words):
+        return old.ctl("apply", old.file, "--print-removal", *words)
 
     script = removal().check(YES).out
     payer = old.payer("driver", bank)
     assert payer.compute("royalties", "2026-06", {"seal": ["payee", "amount"]}) == "finished"
+    assert "no release was ever called for it: settlement/royalties\n" in removal().check(NO).err
+    removal("--despite", "settlement/royalties").check(YES)
     payer.release("send", "2026-06", "royalties", "transfers", "another seal")
     eventually(lambda: "is not released: settlement/send/2026-06" in removal().err)
-    assert removal().check(NO).out == ""
+    assert removal("--despite", "settlement/royalties").check(NO).out == ""
     with pytest.raises(AssertionError if old.app.is_mysql else subprocess.CalledProcessError):
         old.app.load(script)
     old.ctl("close", "settlement/send/2026-06", "--abandoned", *WHO).check(YES)
     old.app.load(removal().check(YES).out)
+
+
+def test_removal__passes_a_job_that_seals_for_a_batch_file(old, bank):
+    old.ctl("kind", "set", "transfers", "--outbox-of", "").check(YES)
+    old.file.write_text(FILE.partition("[transfers]")[0])
+    assert old.payer("driver", bank).compute("royalties", "2026-06", {"seal": ["payee", "amount"]}) == "finished"
+    old.ctl("apply", old.file, "--print-removal").check(YES)
+
+
+def test_removal__refuses_a_script_from_before_a_redo(old, bank):
+    payer = old.payer("driver", bank)
+    assert payer.compute("royalties", "2026-06", {"seal": ["payee", "amount"]}) == "finished"
+    payer.release("send", "2026-06", "royalties", "transfers", "another seal")
+    eventually(lambda: "is not released" in old.ctl("apply", old.file, "--print-removal").err)
+    old.ctl("close", "settlement/send/2026-06", "--abandoned", *WHO).check(YES)
+    script = old.ctl("apply", old.file, "--print-removal").check(YES).out
+    old.ctl("start-over", "settlement/royalties/2026-06", "--discard", "--despite", "send", *WHO).check(YES)
+    assert payer.compute("royalties", "2026-06", {"seal": ["payee", "amount"]}) == "finished"
+    with pytest.raises(AssertionError if old.app.is_mysql else subprocess.CalledProcessError) as refusal:
+        old.app.load(script)
+    assert "sealed or redone" in getattr(refusal.value, "stderr", str(refusal.value))
+
+
+def test_removal_of_a_copy__leaves_productions_kind_and_job_alone(old, request):
+    def commands(app):
+        printed = old.ctl("apply", old.file, "--print-removal", "--app-database", app.url).check(YES).err
+        assert "Skip a command if another database" in printed
+        return [shlex.split(command)[0] for command in printed.split("\n  leasectl ")[1:]]
+
+    assert settle(old, "may") == "FINISHED"
+    with app_on(request.node.callspec.params["old"], request) as copy:
+        copy.load(old.app.dump())
+        assert commands(copy) == ["apply"]
+        assert sorted(commands(old.app)) == ["apply", "kind", "retire"]
 
 
 def test_removal__waits_for_held_transfers_until_they_are_cancelled(old, bank):

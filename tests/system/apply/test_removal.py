@@ -1,16 +1,31 @@
-"""The script of `leasectl apply --print-removal`."""
+"""The script of `leasectl apply --print-removal`.
 
+The tests in which MySQL's shared databases must go come first, because later tests leave their guards on the server.
+"""
+
+import contextlib
 import re
+import uuid
 
 import pytest
 
 from adopters import application_on
-from leasectl import NO, YES, Leasectl
+from leasectl import CONFIGURATION, NO, YES, Leasectl
+from mysql_guard import run_client
+from outboxes import app_on
 from pages import snippet
+
+on_mysql = pytest.mark.parametrize("application", ["mariadb", "mysql"], indirect=True)
 
 
 def removal(place, application, *words):
     return Leasectl.of(place, app_database=application.owner.url)("apply", application.file, "--print-removal", *words)
+
+
+@pytest.fixture
+def other(request, folder, application):
+    with application_on(request.node.callspec.params["application"], request, folder) as other:
+        yield other
 
 
 def schema_of(application):
@@ -74,21 +89,46 @@ def test_removal__restores_the_schema_and_leaves_another_application_alone(reque
         assert schema_of(application) == at_first
 
 
-@pytest.mark.default_for("postgresql", "mariadb")
-def test_removal__is_refused_by_the_command_and_by_an_earlier_script(place, application):
+@pytest.mark.parametrize("login", ["owner", "admin"])
+def test_records__can_be_dropped_after_the_removal(place, application, login):
+    application.set_up(place)
+    application.run_as_administrator(removal(place, application).check(YES).out)
+    assert not application.is_mysql or application.admin.query("SHOW DATABASES LIKE 'lease_guard'") == []
+    later = application.apply(place, "--print-removal", "--drop-records", by=getattr(application, login))
+    application.run_as_administrator(later.check(YES).out)
+    assert "leasehold_" not in application.admin.dump()
+
+
+@pytest.mark.parametrize("application", ["mysql"], indirect=True)
+def test_shared_login__keeps_what_an_application_with_only_jobs_needs(place, application, other):
+    other.write(f"[application]\nname = {{name}}\nlogin = {application.login}\n[jobs]\n")
+    for one in application, other:
+        one.apply(place, by=one.admin).check(YES)
+    application.run_as_administrator(application.apply(place, "--print-removal", by=application.admin).check(YES).out)
+    assert application.admin.query("SHOW DATABASES LIKE 'lease_guard'") == []
+    application.user.query("SELECT * FROM performance_schema.metadata_locks")
+
+
+def assert_script_refuses(application, script, cause):
+    with pytest.raises(AssertionError, match=f"nothing is removed: {cause}"):
+        application.run_as_administrator(script)
+
+
+def assert_both_refuse(place, application, script, cause):
+    assert cause in (done := removal(place, application).check(NO)).err and done.out == ""
+    assert_script_refuses(application, script, cause)
+
+
+def try_open_work(place, application, script):
     def assert_refused(cause, undo):
-        assert cause in (done := removal(place, application).check(NO)).err and done.out == ""
-        with pytest.raises(AssertionError, match=f"nothing is removed: {cause}"):
-            application.run_as_administrator(script)
+        assert_both_refuse(place, application, script, cause)
         application.owner.query(undo)
 
-    application.set_up(place)
-    script = removal(place, application).check(YES).out
     outbox = application.admin.table_of(application.is_mysql)
     application.owner.query(
         "INSERT INTO leasehold_job (run, part, fence, commits, state) VALUES ('settlement/a/1', '', 0, 0, 'working')"
     )
-    assert_refused("a period is running", "DELETE FROM leasehold_job")
+    assert_refused("a period is running", "DELETE FROM leasehold_job WHERE state = 'working'")
     application.owner.query(
         "INSERT INTO leasehold_transfer (run, payee, state, amount, fence, key_number, sends, failures)"
         " VALUES ('settlement/a/1', 'ann', 'returned', '10', 0, 1, 1, 0)"
@@ -101,10 +141,112 @@ def test_removal__is_refused_by_the_command_and_by_an_earlier_script(place, appl
         application.owner.query(f"UPDATE {outbox} SET serial = 0")
     assert_refused("a file is in quarantine", snippet("removal.md", "purge").replace("lease_outbox.item", outbox))
     assert application.admin.keys("due_at < '2001-01-01'") == ["a.png"]
+    application.owner.query(f"DELETE FROM {outbox}")
+
+
+def try_run_in_progress(place, application, script, names_database=True):
+    def call(routine, *arguments):
+        marks = ", ".join(["%s"] * (2 + len(arguments)))
+        verb = "CALL" if application.is_mysql else "SELECT * FROM"
+        ((outcome, _),) = session.query(f"{verb} lease_guard.{routine}({marks})", fence, claim_id, *arguments)
+        session.commit()
+        return outcome
+
+    ((fence,),) = place.database.query("SELECT nextval('lease.fence')")
+    session, claim_id = application.user.session(), str(uuid.uuid4())
+    if application.is_mysql and names_database:
+        session.query("SET @lease_guard_database = DATABASE()")
+    assert call("open_pin", "settlement/night", "batch-1", 600_000) == "intact"
+    assert call("pin_rows", "contract", '["1"]') == "pinned"
+    assert_both_refuse(place, application, script, "a run is in progress")
+    call("close_pin")
+
+
+def try_script_of_another_database(application, script):
+    own_name = application.admin.database.name.encode().hex()
+    assert_script_refuses(application, re.sub(f"(?i){own_name}", "00", script), "this script is for another database")
+
+
+def try_application_in_another_schema(place, application, script):
+    application.owner.query("CREATE SCHEMA tenant CREATE TABLE leasehold_job (run text)")
+    assert_both_refuse(place, application, script, "a coordinator or a second application is in this database")
+    application.owner.query("DROP SCHEMA tenant CASCADE")
+
+
+def try_trigger_that_the_script_lacks(application, script):
+    """A client that goes on after the refusal must drop nothing either."""
+    database, triggers = application.admin.database, len(application.admin.query("SHOW TRIGGERS"))
+    application.admin.query("CREATE TRIGGER lease_guard_late BEFORE INSERT ON document FOR EACH ROW DO 0")
+    assert_script_refuses(application, script, "print this script again, as the owner")
+    with contextlib.suppress(AssertionError):  # The clients differ in their exit status.
+        run_client(database.server, "mysql", "--force", database.name, given=script)
+    assert len(application.admin.query("SHOW TRIGGERS")) == triggers + 1
+    application.admin.query("DROP TRIGGER lease_guard_late")
+
+
+def try_without_the_coordinator(place, application):
+    ctl = Leasectl.of(place, app_database=application.owner.url)
+    done = ctl("apply", application.file, "--print-removal", LEASE_DATABASE=None).check(CONFIGURATION)
+    assert "LEASE_DATABASE" in done.err and done.out == ""
+
+
+def try_period_that_is_sealed_again(application, script):
+    application.owner.query("UPDATE leasehold_job SET fence = fence + 1")
+    assert_script_refuses(application, script, "a period was sealed or redone")
+    application.owner.query("UPDATE leasehold_job SET fence = fence - 1")
+
+
+def try_neighbor_with_only_jobs(place, application):
+    """Returns a script, as for a neighbor that leaves too."""
+    neighbor = application.folder / "neighbor.ini"
+    neighbor.write_text("[application]\nname = neighbor\n[jobs]\n")
+    place.ctl("apply", neighbor, app_database=application.owner.url)
+    assert "another application is set up in this database: neighbor" in removal(place, application).check(NO).err
+    return removal(place, application, "--despite", "former,neighbor").check(YES).out
+
+
+def try_guard_of_another_database(request, place, application, script):
+    """Ends with the removal, which must leave that guard in force."""
+    with app_on(request.node.callspec.params["application"], request) as other:
+        other.query("CREATE TABLE album (id int PRIMARY KEY, document_id int)")
+        link = f"{application.admin.database.name}.document(id)=album(document_id)"
+        place.ctl("guard", "add", "album", "--type", "album", "--reference", link, app_database=other.url)
+        assert_both_refuse(place, application, script, "a guard has tables in this database and in another")
+        place.ctl("guard", "remove", f"album@{other.database.name}", app_database=application.admin.url)
+        place.ctl("guard", "add", "album", "--type", "album", app_database=other.url)
+        application.run_as_administrator(script)
+        place.ctl("guard", "check", app_database=other.url)
+        place.ctl("guard", "remove", "album", app_database=other.url)
+
+
+@pytest.mark.default_for("postgresql", "mariadb")
+def test_removal__is_refused_by_the_command_and_by_an_earlier_script(request, place, application):
+    """The obstacles share one set-up, because that takes longer than all of them."""
+    application.set_up(place)
+    application.owner.query(
+        "INSERT INTO leasehold_job (run, part, fence, commits, state, last_position)"
+        """ VALUES ('settlement/sealed/1', '', 0, 1, 'finished', '{"seal": "5"}')"""
+    )
+    script = removal(place, application).check(YES).out
+    try_without_the_coordinator(place, application)
+    try_open_work(place, application, script)
+    try_period_that_is_sealed_again(application, script)
+    try_run_in_progress(place, application, script)
+    try_script_of_another_database(application, script)
+    if application.is_mysql:
+        try_trigger_that_the_script_lacks(application, script)
+    else:
+        try_application_in_another_schema(place, application, script)
     application.apply(place, "--check").check(YES)
 
+    whole_file = application.file.read_text(encoding="utf-8")
     application.write("[application]\nname = {name}\n[jobs]\n")
     assert "what the file lacks: guard contract" in removal(place, application).check(NO).err
+    application.write(whole_file)
+    if application.is_mysql:
+        try_guard_of_another_database(request, place, application, script)
+    else:
+        application.run_as_administrator(try_neighbor_with_only_jobs(place, application))
 
 
 def test_removal__spares_the_applications_own_sql(place, application):
@@ -122,3 +264,41 @@ def test_removal__spares_the_applications_own_sql(place, application):
             "CREATE FUNCTION tidy() RETURNS void LANGUAGE sql AS $$ SELECT lease_outbox.enqueue('files', 'a') $$"
         )
     assert "your own SQL calls Leasehold: tidy" in removal(place, application).check(NO).err
+
+
+@on_mysql
+def test_script__refuses_after_a_guard_has_changed(place, application):
+    """The new triggers are as many as the former ones."""
+    application.edit("child = share", "child = share\ncolumns = rate")
+    application.set_up(place)
+    script = removal(place, application).check(YES).out
+    application.edit("columns = rate", "columns = rate, memo")
+    application.apply(place, by=application.admin).check(YES)
+    assert_script_refuses(application, script, "print this script again")
+
+
+@on_mysql
+def test_removal__waits_for_a_run_that_has_not_named_its_database(place, application):
+    application.set_up(place)
+    try_run_in_progress(place, application, removal(place, application).check(YES).out, names_database=False)
+
+
+@on_mysql
+def test_guard_over_two_databases__stops_the_removal_of_both(place, application, other):
+    def removal_by_administrator(one):
+        return one.apply(place, "--print-removal", by=one.admin)
+
+    other.write("[application]\nname = {name}\n[jobs]\n")
+    other.apply(place).check(YES)
+    link = f"{other.admin.database.name}.document(id)=contract(rate)"
+    application.edit("child = share", f"child = share\nreference = {link}")
+    application.apply(place, by=application.admin).check(YES)
+    guard = f"contract@{application.admin.database.name}"
+    for one in application, other:
+        assert f"in this database and in another: {guard}" in removal_by_administrator(one).check(NO).err
+    assert "as an administrator" in removal(place, other).check(NO).err
+
+    place.ctl("guard", "remove", guard, app_database=application.admin.url)
+    for one in application, other:
+        one.run_as_administrator(removal_by_administrator(one).check(YES).out)
+        assert one.admin.query("SHOW TRIGGERS") == []
