@@ -61,6 +61,7 @@ static bool check(struct removal *removal, const char *cause, const char *remedy
     return is_ok || lacks_table(removal);
 }
 
+#define UNLESS_SHARED ". If this database is a copy or a shard, that may be production's money: then only wait for it"
 #define PAY_FIRST                                                                                                      \
     "wait until it is sent, or follow 'leasectl stuck'; 'leasectl transfer ls KIND/JOB/PERIOD' lists the others. If "  \
     "nobody is to be paid, cancel it, or dismiss it if it has failed"
@@ -130,11 +131,11 @@ static void refuse_fact(struct removal *removal, size_t column, const char *caus
 static bool check_coordinator(struct removal *removal) {
     if (!read_facts(removal))
         return false;
-    refuse_fact(removal, OPEN_TRANSFER, "a transfer is unpaid", PAY_FIRST);
+    refuse_fact(removal, OPEN_TRANSFER, "a transfer is unpaid", PAY_FIRST UNLESS_SHARED);
     refuse_fact(removal, UNEXPLAINED_TRANSFER, UNRECORDED, PAY_FIRST);
-    refuse_fact(
-        removal, UNRELEASED_PERIOD, "a sealed period is not released",
-        "approve it and let it be paid, or give that name to 'leasectl close' with --paid-elsewhere or --abandoned");
+    refuse_fact(removal, UNRELEASED_PERIOD, "a sealed period is not released",
+                "approve it and let it be paid, or give that name to 'leasectl close' with --paid-elsewhere or "
+                "--abandoned" UNLESS_SHARED);
     refuse_fact(removal, JOB_WITHOUT_RELEASE, "a job has sealed a period, but no release was ever called for it",
                 "call its release, and let it pay. If the job pays by other means, such as a batch file, or is to pay "
                 "nobody, give that name to --despite");
