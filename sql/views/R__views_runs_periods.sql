@@ -58,6 +58,7 @@ COMMENT ON VIEW lease.periods IS 'The periods of jobs that have begun or are due
 
 -- The names to ask lease.periods for, so that it does not read a job's whole history: the last p_limit before the period
 -- p_before, and those that may be open, but only the last p_owed of those that are owed. Kind and period may be NULL.
+DROP FUNCTION IF EXISTS lease.latest_periods(text, text, text, bigint);
 CREATE OR REPLACE FUNCTION lease.latest_periods(p_kind text, p_job text, p_before text, p_limit bigint, p_owed bigint) RETURNS text[]
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET jit = off AS $$
