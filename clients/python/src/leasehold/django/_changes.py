@@ -169,6 +169,10 @@ class _Keys:
         return key
 
 
+def deletable_key(field: Any, name: str) -> str | None:
+    return _Keys(field).of(name)
+
+
 def _too_late(kind: str, key: str) -> TooLate:
     return TooLate(messages.TOO_LATE.reason(kind, key))
 

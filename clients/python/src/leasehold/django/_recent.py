@@ -87,8 +87,10 @@ class Recent:
                 deletion.is_dropped = True
 
     def expire(self) -> None:
+        earliest = time.monotonic() - _LIFETIME_S
+        self.moves -= {move for move in self.moves if move.called_at <= earliest}
         while oldest := next(iter(self.deletions.values()), None):
-            if time.monotonic() - oldest.called_at < _LIFETIME_S:
+            if oldest.called_at > earliest:
                 return
             self.forget(oldest)
 

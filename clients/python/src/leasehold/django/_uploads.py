@@ -14,8 +14,8 @@ from .. import _async, _backend
 from .._db import outbox
 from .._frameworks import hooks
 from .._link.kafka import log
-from . import _files, _recent, _rewrites
-from ._changes import changing
+from . import _files, _moves, _recent, _rewrites
+from ._changes import changing, deletable_key
 from ._names import Names
 
 T = TypeVar("T")
@@ -39,6 +39,18 @@ def _delete_file(original: Callable[..., Any], file: Any, save: bool = True) -> 
     finally:
         file.storage = storage
     off_the_loop(lambda: drop(alias, file.field, name, file.instance if save else None))
+    if _files.intercepts():
+        off_the_loop(lambda: _notice_move(alias, file.field, storage, name))
+
+
+def _notice_move(alias: str, field: Any, storage: Any, name: str) -> None:
+    """The deletion allows no rewrite, so a replaced upload still keeps its file until the delay has passed."""
+    recent = _recent.current()
+    key = deletable_key(field, name) if recent.saves else None
+    if key and _files.is_ready(alias):
+        deletion = _recent.Deletion(field, alias, storage, _files.split(key)[1], key, is_dropped=True)
+        _recent.on_rollback(alias, lambda: recent.forget(deletion))
+        _moves.notice(recent, [deletion], list(recent.saves))
 
 
 def is_in_test_without_kit(alias: str) -> bool:

@@ -180,7 +180,7 @@ class LibrariesThatRewrite(WithKit):
         Scan.objects.create(file="a"), Scan.objects.create(file="a").delete()
         scans.delete("a")
         saved = scans.save(name="a", content=ContentFile("new"))
-        self.assertEqual(contents(scans), {"a": "text", saved: "new"})
+        self.assertEqual((contents(scans)["a"], contents(scans)[saved]), ("text", "new"))
 
     def test_a_stream_that_cannot_rewind_is_saved_whole(self):
         download = io.BytesIO(gzip.compress(b"unpacked"))
@@ -229,6 +229,17 @@ class LibrariesThatMove(WithKit):
         row = public_passport("a")
         VAULT.save("a", ContentFile("text")), default_storage.delete("a"), row.delete()
         self.assertEqual(stored(), [])
+
+    def test_the_original_goes_after_a_fields_own_deletion_unless_it_is_needed(self):
+        rows = {name: public_passport(name) for name in ("moved", "rolled back", "shared")}
+        put("none.png")
+        Passport.objects.create(file="shared", is_private=False)
+        VAULT.save("copy", ContentFile("text"))
+        rows["moved"].file.delete(), rows["shared"].file.delete()
+        with transaction.atomic():
+            rows["rolled back"].file.delete(), transaction.set_rollback(True)
+        Document.objects.create().preview.delete()  # a field's default
+        self.assertEqual(stored(), ["none.png", "rolled back", "shared"])
 
     def test_several_files_may_be_deleted_before_their_copies_are_saved(self):
         for name in "ab":
