@@ -174,7 +174,7 @@ static void append_queues(const struct console *console, const struct answer *ki
     if (dead > 0 && !has_problem)
         buf_append_text(page, "<p class=\"causes\"><a href=\"/stuck\">Transfers wait for an operator</a></p>");
     if (resting > 0)
-        buf_appendf(page, "<p class=\"quiet\">Resting transfers, which go on by themselves: %lld</p>", resting);
+        buf_appendf(page, "<p class=\"quiet\">Resting transfers, on hold or withheld: %lld</p>", resting);
     if (has_problem)
         buf_appendf(page, "<p class=\"causes\">%s</p>", buf_text(&titles));
     if (kinds->rows.count > 0)

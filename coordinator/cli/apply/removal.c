@@ -63,7 +63,8 @@ static bool check(struct removal *removal, const char *cause, const char *remedy
 
 #define UNLESS_SHARED ". If this database is a copy or a shard, that may be production's money: then only wait for it"
 #define PAY_FIRST                                                                                                      \
-    "wait until it is sent, or follow 'leasectl stuck'; 'leasectl transfer ls KIND/JOB/PERIOD' lists the others. If "  \
+    "wait until it is sent, clear its hold, or follow 'leasectl stuck'; 'leasectl transfer ls KIND/JOB/PERIOD' lists " \
+    "the others. If "                                                                                                  \
     "nobody is to be paid, cancel it, or dismiss it if it has failed"
 #define SHARED                                                                                                         \
     "if that is this application's, add it to the file. Another application needs the set-up, so then remove only "    \
@@ -173,7 +174,8 @@ static bool check_outbox(struct removal *removal) {
                        "let the worker purge it; docs/operating/removal.md says how to end the quarantine early",
                        buf_text(&quarantined)) &&
                  check(removal, "the outbox has work that is not done",
-                       "keep the forwarder and the workers running, and see 'leasectl stuck --app-database URL'",
+                       "keep the forwarder and the workers running, and try again in a minute. If it stays, see "
+                       "'leasectl stuck --app-database URL'",
                        buf_text(&open));
     buf_release(&files);
     buf_release(&quarantined);

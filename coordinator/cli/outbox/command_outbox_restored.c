@@ -177,10 +177,10 @@ static void print(const struct restore *restore) {
         restore->action->is_dry ? "; nothing was changed" : "");
     if (restore->transfers.count > 0)
         cli_note(cli,
-                 "%zu transfers have their records back. A Sender asks the bank about each that may be paid, or lists "
+                 "%zu transfers %s their records back. A Sender asks the bank about each that may be paid, or lists "
                  "it as undecided. Those of a period that the dump has not released follow with its release. "
                  "Afterwards, record each return since the dump with 'leasectl transfer resolve --returned'",
-                 restore->transfers.count);
+                 restore->transfers.count, restore->action->is_dry ? "would get" : "have");
     else if (counts[NO_ROW] > 0)
         cli_note(
             cli,
