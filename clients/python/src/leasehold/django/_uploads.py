@@ -39,14 +39,14 @@ def _delete_file(original: Callable[..., Any], file: Any, save: bool = True) -> 
     finally:
         file.storage = storage
     off_the_loop(lambda: drop(alias, file.field, name, file.instance if save else None))
-    if _files.intercepts():
-        off_the_loop(lambda: _notice_move(alias, file.field, storage, name))
-
-
-def _notice_move(alias: str, field: Any, storage: Any, name: str) -> None:
-    """The deletion allows no rewrite, so a replaced upload still keeps its file until the delay has passed."""
     recent = _recent.current()
-    key = deletable_key(field, name) if recent.saves else None
+    if _files.intercepts() and recent.saves:
+        off_the_loop(lambda: _notice_move(recent, alias, file.field, storage, name))
+
+
+def _notice_move(recent: _recent.Recent, alias: str, field: Any, storage: Any, name: str) -> None:
+    """The deletion allows no rewrite, so a replaced upload still keeps its file until the delay has passed."""
+    key = deletable_key(field, name)
     if key and _files.is_ready(alias):
         deletion = _recent.Deletion(field, alias, storage, _files.split(key)[1], key, is_dropped=True)
         _recent.on_rollback(alias, lambda: recent.forget(deletion))
