@@ -8,6 +8,7 @@ from corrections_page import block, differences_query, follow, month_before
 from example_approver import Approver
 from example_database import OWNER
 from example_shops import SERVERS, add_sellers, copied_shop, sell
+from pages import snippet
 
 WHO = ("--actor", "ann", "--reason", "a test")
 
@@ -53,6 +54,8 @@ def test_page__pays_corrections_and_carries_small_and_negative_balances(own_plac
         statement = sorted((paid["account"], int(paid["amount"])) for paid in shop.payments())
         assert statement == [("account-1", 1200), ("account-502", 1000)]
         shop.wait_for(lambda: own_place.ctl_json("stuck") == [], "nothing is stuck", 60)
+        (approval,) = shop.database.admin.query(snippet("money.md", "approver").replace("2025-04", months[2]))
+        assert "ann" in approval
 
         shop.database.admin.query("UPDATE seller SET rate = 0.5")
         sell(shop, months[2], 503, 5000)

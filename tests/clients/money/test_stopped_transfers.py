@@ -31,6 +31,18 @@ def test_cancelled_transfer_that_is_paid_by_hand__leaves_no_problem(month):
     assert (month.problems("outbox_withdrawn"), month.received()) == ([], {"ok": [2]})
 
 
+def test_payment_by_hand__is_recorded_while_the_transfers_are_paused(month):
+    released_without_a_worker(month, {"by-hand": 1, "ok": 2})
+    by_hand = f"{month.kind}/{month.run}/by-hand"
+    month.ctl("pause", month.kind, *WHO).check(0)
+    month.payer.work(month.kind, "no")
+    month.ctl("cancel", by_hand, *WHO).check(0)
+    month.ctl("transfer", "resolve", by_hand, "--paid-elsewhere", *WHO).check(0)
+    month.ctl("resume", month.kind, *WHO).check(0)
+    month.await_counts(sent=2)
+    assert (month.problems("outbox_withdrawn"), month.received()) == ([], {"ok": [2]})
+
+
 def test_cancel__needs_no_privilege_on_the_guard(month):
     if not month.app.is_mysql:
         pytest.skip("only MySQL refuses the call of a routine that does not exist as a lack of privileges")
