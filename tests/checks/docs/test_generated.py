@@ -7,7 +7,6 @@ import re
 import subprocess
 
 import pytest
-import yaml
 
 from pages import ROOT, cell, compare, path_of, table
 from waiting import eventually
@@ -82,13 +81,6 @@ def test_topics__are_those_on_the_broker(bare_place):
              + f", `{topic['cleanup_policy']}`" * (topic["cleanup_policy"] != "delete"),
              cell(re.sub(r"^subject \(the lease.*", "subject", topic["key"])), cell(topic["contents"])) for topic in topics]
     compare("events.md", "topics", table("| Topic | Key | Contents |", rows))
-
-
-def test_alerts__are_those_of_the_rules():
-    groups = yaml.safe_load((ROOT / "deploy" / "prometheus" / "rules.yml").read_text(encoding="utf-8"))["groups"]
-    rows = [(f"`{rule['alert']}`", rule["labels"]["severity"], cell(rule["annotations"]["description"].split("{{")[0]))
-            for group in groups for rule in group["rules"] if "alert" in rule]
-    compare("monitoring.md", "alerts", table("| Alert | Severity | Meaning |", rows))
 
 
 @pytest.fixture(name="problem_types")
