@@ -22,16 +22,16 @@ def share_of(sales: int, rate: Decimal) -> int:
     return int((sales * rate).to_integral_value(ROUND_HALF_UP))
 
 
+def payout_of(period: str, seller: Seller, sales: int) -> Payout:
+    return Payout(period=period, seller=seller, sales=sales, rate=seller.rate, amount=share_of(sales, seller.rate))
+
+
 def pay(chunk: leasehold.Chunk) -> object:
     """Each call is one transaction. Returns the position for the next call."""
     sellers = list(Seller.objects.filter(id__gt=chunk.position).order_by("id")[:500])
     sales = sales_between(chunk.period_start, chunk.period_end).filter(seller__in=sellers)
     sold = dict(sums_by_seller(sales))
-    Payout.objects.bulk_create(
-        Payout(period=chunk.period, seller=one, sales=sold[one.id], amount=share_of(sold[one.id], one.rate))
-        for one in sellers
-        if one.id in sold
-    )
+    Payout.objects.bulk_create(payout_of(chunk.period, one, sold[one.id]) for one in sellers if one.id in sold)
     return sellers[-1].id if sellers else leasehold.DONE
 
 

@@ -40,6 +40,7 @@ class Payout(models.Model):
     period = models.CharField(max_length=10)  # such as 2026-06
     seller = models.ForeignKey(Seller, models.PROTECT)
     sales = models.BigIntegerField()  # what the seller has sold in the period
+    rate = models.DecimalField(max_digits=5, decimal_places=4)  # kept for corrections, because the seller's may change
     amount = models.BigIntegerField()  # what the seller gets
 
     class Meta:

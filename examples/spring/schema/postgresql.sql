@@ -23,6 +23,7 @@ CREATE TABLE payout (
     period    varchar(10) NOT NULL,
     seller_id bigint NOT NULL,
     revenue   decimal(15, 2) NOT NULL,
+    rate      decimal(5, 4) NOT NULL, -- kept for corrections, because the seller's may change
     amount    decimal(15, 2) NOT NULL,
     UNIQUE (period, seller_id),
     FOREIGN KEY (seller_id) REFERENCES seller (id)

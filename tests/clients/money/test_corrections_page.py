@@ -2,6 +2,8 @@
 
 import shlex
 
+import psycopg2
+import pymysql
 import pytest
 
 from corrections_page import block, differences_query, follow, month_before
@@ -11,6 +13,7 @@ from example_shops import SERVERS, add_sellers, copied_shop, sell
 from pages import snippet
 
 WHO = ("--actor", "ann", "--reason", "a test")
+ALLOW_NO_RATE = {"postgresql": "ALTER rate DROP NOT NULL", "mysql": "MODIFY rate decimal(5, 4)"}
 
 
 @pytest.mark.parametrize("server", ["postgresql", "mysql"])
@@ -73,6 +76,14 @@ def test_page__pays_corrections_and_carries_small_and_negative_balances(own_plac
         assert late_changes() == []
 
         shop.database.admin.query("UPDATE sale SET amount = -200 WHERE seller_id = 501")
+        first_differences = differences_query(framework, server, months[0])
+        assert [row[:2] for row in shop.database.admin.query(first_differences)] == [(501, -70)]
+        shop.database.admin.query(f"ALTER TABLE payout {ALLOW_NO_RATE[server]}")
+        shop.database.admin.query("UPDATE payout SET rate = NULL")
+        assert [row[:2] for row in shop.database.admin.query(first_differences)] == [(501, None)]
+        with pytest.raises((psycopg2.IntegrityError, pymysql.IntegrityError), match="amount"):
+            shop.database.admin.query(block("book") + first_differences)
+
         words = ("start-over", f"settlement/royalties/{months[0]}", "--discard", "--despite", "send-royalties", *WHO)
         own_place.ctl(*words, app_database=shop.database.url(OWNER))
         following = f"settlement/royalties/{months[1]}"

@@ -41,7 +41,7 @@ print(jobs.settle_royalties().name)
 """
 NEW_SELLER = "INSERT INTO seller (name, picture, account, rate) VALUES ('New', '', 'new', 0.5)"
 WRONG_PAYOUTS = """
-SELECT count(*) FROM payout JOIN seller ON seller.id = seller_id WHERE amount <> floor(sales * rate + 0.5)"""
+SELECT count(*) FROM payout JOIN seller ON seller.id = seller_id WHERE amount <> floor(sales * seller.rate + 0.5)"""
 
 
 @pytest.fixture

@@ -211,7 +211,7 @@ def during_a_run(shop):
     shop.fill()
     with contextlib.closing(shop.database.admin.connect()) as brake:
         brake.cursor().execute("BEGIN")
-        payout = "INSERT INTO payout (period, seller_id, revenue, amount) VALUES (%s, %s, 0, 0)"
+        payout = "INSERT INTO payout (period, seller_id, revenue, rate, amount) VALUES (%s, %s, 0, 0, 0)"
         brake.cursor().execute(payout, [shop.month, SECOND_CHUNK])
         shop.run_application()
         shop.wait_for(lambda: shop.database.admin.value("SELECT count(*) FROM payout"), "a chunk has committed")

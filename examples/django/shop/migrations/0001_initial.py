@@ -56,6 +56,7 @@ class Migration(migrations.Migration):
                 ("id", models.BigAutoField(auto_created=True, primary_key=True, serialize=False, verbose_name="ID")),
                 ("period", models.CharField(max_length=10)),
                 ("sales", models.BigIntegerField()),
+                ("rate", models.DecimalField(decimal_places=4, max_digits=5)),
                 ("amount", models.BigIntegerField()),
                 ("seller", models.ForeignKey(on_delete=django.db.models.deletion.PROTECT, to="shop.seller")),
             ],

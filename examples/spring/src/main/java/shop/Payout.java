@@ -23,6 +23,9 @@ class Payout {
     @Column(precision = 15, scale = 2)
     private BigDecimal revenue;
 
+    @Column(precision = 5, scale = 4)
+    private BigDecimal rate;
+
     @Column(precision = 15, scale = 2)
     private BigDecimal amount;
 
@@ -32,6 +35,7 @@ class Payout {
         this.period = period;
         sellerId = earnings.sellerId();
         revenue = earnings.revenue();
+        rate = earnings.rate();
         amount = earnings.royalty();
     }
 
