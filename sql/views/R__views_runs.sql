@@ -31,7 +31,9 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                                               WHEN j.code = 'basis_changed' AND j.job IS NOT NULL
                                               THEN 'give the job a discard that undoes all of its writes, and its next call starts over' END
                   WHEN 'wait' THEN 'a later attempt is running'
-                  WHEN 'timer' THEN coalesce('it waits for ' || o.waits_for, 'the job tries again at its next call')
+                  WHEN 'timer' THEN coalesce('it waits for ' || o.waits_for, concat('the job tries again at its next call',
+                    CASE WHEN j.failures > 0
+                      THEN '. If your fix changes its results, raise its version, or committed chunks keep the old ones' END))
                   WHEN 'call' THEN 'it goes on only when the job is called for this period. If the timer has moved on, call it by hand'
                   WHEN 'recheck' THEN 'correct the cause. After a retry, it starts over if what it reads or its version has changed, and'
                                       ' otherwise checks again'

@@ -9,8 +9,9 @@
 
 static enum cli_exit run_count(struct cli *cli) {
     const struct listing listing = {&report_transfer_counts,
-                                    "that job has released no such period here. For one of an earlier installation, "
-                                    "use 'leasectl transfer ls' with --app-database",
+                                    "that job has released no such period here; 'leasectl jobs' shows whether one "
+                                    "awaits its approval. For one of an earlier installation, use "
+                                    "'leasectl transfer ls' with --app-database",
                                     NULL};
     char kind[LISTING_NAME_SIZE];
     const char *job;

@@ -65,7 +65,7 @@ def test_calendar__settles_what_is_owed_oldest_first(job):
     calendar = since(3, zone="Etc/GMT-9", delay=9 * 3600)
     job.fail_at(20, pay, period=calendar)
     assert job.problems()[JUNE] == f"owed: it waits for {job.name}/{APRIL}"
-    assert job.problems()[APRIL].endswith("the job tries again at its next call")
+    assert job.problems()[APRIL].count("at its next call. If your fix changes its results, raise its version") == 1
     assert [job(pay, calendar), job(pay, calendar)] == [Outcome.FINISHED, Outcome.ALREADY_FINISHED]
     assert ([job.paid(one) for one in (APRIL, MAY, JUNE)], job.problems()) == ([ALL_AT_70] * 3, {})
     assert seen == sorted(seen) and seen[-1] == (JUNE, f"{JUNE}-01T00:00:00+09:00", f"{month(0)}-01T00:00:00+09:00")
