@@ -7,16 +7,30 @@ static bool has_code(const struct error *error, const char *code) {
     return strcmp(error->code, code) == 0;
 }
 
+static bool finds_on_mysql(struct app_db *db, const char *sql) {
+    struct error unread;
+    bool found = false;
+    return app_db_dialect(db) == APP_MYSQL &&
+           app_db_query(db, sql, NULL, 0, &(struct app_reader){app_db_note_row, &found}, &unread) && found;
+}
+
 /* MySQL denies a login even a lease_guard that does not exist. */
 static bool has_only_an_outbox(struct app_db *db) {
     static const char sql[] =
         "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = 'leasehold_outbox' "
         "AND NOT EXISTS (SELECT 1 FROM information_schema.triggers WHERE event_object_schema = DATABASE() "
         "AND LEFT(trigger_name, 12) = 'lease_guard_')";
-    struct error unread;
-    bool found = false;
-    return app_db_dialect(db) == APP_MYSQL &&
-           app_db_query(db, sql, NULL, 0, &(struct app_reader){app_db_note_row, &found}, &unread) && found;
+    return finds_on_mysql(db, sql);
+}
+
+bool app_reports_has_only_records(struct app_db *db) {
+    static const char sql[] =
+        "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = 'leasehold_job' "
+        "AND NOT EXISTS (SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() "
+        "AND table_name = 'leasehold_effect') "
+        "AND NOT EXISTS (SELECT 1 FROM information_schema.triggers WHERE event_object_schema = DATABASE() "
+        "AND LEFT(trigger_name, 12) = 'lease_guard_')";
+    return finds_on_mysql(db, sql);
 }
 
 bool app_reports_has_pins(struct app_db *db, bool *ret_found, struct error *error) {

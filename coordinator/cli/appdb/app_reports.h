@@ -29,6 +29,10 @@ enum {
 bool app_reports_find_damage(struct cli *cli, struct app_db *db, const struct app_reader *reader, struct error *error)
     MUST_USE;
 
+/* Whether a MySQL database has the record of jobs and no sign of a guard, as after a removal. The login may be denied
+ * the guard's tables then, although nothing is wrong. It may also miss a sign, so only a report can rely on this. */
+bool app_reports_has_only_records(struct app_db *db);
+
 /* Whether runs need pins in this database. */
 bool app_reports_has_pins(struct app_db *db, bool *ret_found, struct error *error) MUST_USE;
 

@@ -13,7 +13,15 @@
 #include <string.h>
 
 /* The columns of apply/removal_facts.sql. */
-enum { OPEN_TRANSFER, DROPPED_TRANSFERS, NEIGHBOR, UNEXPLAINED_TRANSFER, UNRELEASED_PERIOD, JOB_WITHOUT_RELEASE };
+enum {
+    OPEN_TRANSFER,
+    DROPPED_TRANSFERS,
+    NEIGHBOR,
+    UNEXPLAINED_TRANSFER,
+    UNRELEASED_PERIOD,
+    JOB_WITHOUT_RELEASE,
+    CHANGED_PERIOD,
+};
 
 struct removal {
     struct plan *plan;
@@ -140,6 +148,9 @@ static bool check_coordinator(struct removal *removal) {
     refuse_fact(removal, JOB_WITHOUT_RELEASE, "a job has sealed a period, but no release was ever called for it",
                 "call its release, and let it pay. If the job pays by other means, such as a batch file, or is to pay "
                 "nobody, give that name to --despite");
+    refuse_fact(removal, CHANGED_PERIOD, "a sealed period's total may be out of date",
+                "settle its differences by other means, because no later period will pay a correction. Then run the "
+                "'dismiss' command that 'leasectl stuck' prints");
     refuse_fact(removal, NEIGHBOR, "another application is set up in this database",
                 "it needs the set-up, so remove only your guards, with 'leasectl guard remove'. If that is a former "
                 "name of this application, or if it leaves too, give that name to --despite");

@@ -113,13 +113,18 @@ static bool find_adoption(struct cli *cli, struct app_db *db, struct app_problem
     return is_ok;
 }
 
+static bool ask_guard(struct cli *cli, struct app_db *db, struct app_problems *problems, struct error *error) {
+    if (app_reports_has_only_records(db))
+        return true;
+    return app_reports_find_damage(cli, db, &(struct app_reader){keep_damage, problems}, error) &&
+           app_reports_find_open_results(cli, db, NULL, NULL, &(struct app_reader){keep_open_result, problems}, error);
+}
+
 /* The coordinator's problems are worth listing even if this fails. */
 static void ask_application(struct cli *cli, struct app_problems *problems) {
     struct app_db *db = NULL;
     struct error error;
-    if (!app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) ||
-        !app_reports_find_damage(cli, db, &(struct app_reader){keep_damage, problems}, &error) ||
-        !app_reports_find_open_results(cli, db, NULL, NULL, &(struct app_reader){keep_open_result, problems}, &error))
+    if (!app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) || !ask_guard(cli, db, problems, &error))
         add_problem(problems, &(struct app_problem){"not_visible", "app_database", error.message,
                                                     .choices = {{"to check the guard", "leasectl guard check"}}});
     if (db != NULL && !(outbox_problems_find(db, add_problem, problems, &error) &&

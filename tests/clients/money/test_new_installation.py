@@ -296,6 +296,10 @@ def test_removal__waits_for_a_period_that_is_not_approved(old, bank):
     with pytest.raises(AssertionError if old.app.is_mysql else subprocess.CalledProcessError):
         old.app.load(script)
     old.ctl("close", "settlement/send/2026-06", "--abandoned", *WHO).check(YES)
+    change = ("holder=a", "code=changed", "reason=a sale is late [late_rows]", "--wait")
+    old.ctl("send", "settlement.report", "royalties/2026-06", *change).check(YES)
+    assert "may be out of date: settlement/royalties/2026-06" in removal().check(NO).err
+    old.ctl("dismiss", "settlement/royalties/2026-06", *WHO).check(YES)
     old.app.load(removal().check(YES).out)
 
 

@@ -94,6 +94,7 @@ def test_records__can_be_dropped_after_the_removal(place, application, login):
     application.set_up(place)
     application.run_as_administrator(removal(place, application).check(YES).out)
     assert not application.is_mysql or application.admin.query("SHOW DATABASES LIKE 'lease_guard'") == []
+    assert place.ctl_json("stuck", "--problem", "not_visible", app_database=application.owner.url, ok=(YES, NO)) == []
     later = application.apply(place, "--print-removal", "--drop-records", by=getattr(application, login))
     application.run_as_administrator(later.check(YES).out)
     assert "leasehold_" not in application.admin.dump()

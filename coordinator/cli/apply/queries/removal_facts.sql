@@ -17,4 +17,6 @@ SELECT (SELECT concat(min(format('%s/%s (%s)', kind, lease, state)), ', and ' ||
        (SELECT coalesce(min(kind || '/' || lease), '') FROM unreleased),
        -- Without [transfers], a sealed job pays by other means, such as a batch file.
        (SELECT coalesce(string_agg(DISTINCT kind || '/' || job, ','), '') FROM unreleased
-         WHERE lease IS NULL AND $1::text <> '' AND kind || '/' || job <> ALL (string_to_array($6::text, ',')))
+         WHERE lease IS NULL AND $1::text <> '' AND kind || '/' || job <> ALL (string_to_array($6::text, ','))),
+       (SELECT coalesce(min(kind || '/' || lease), '') FROM lease.run_problems
+         WHERE problem = 'late_change' AND kind || '/' || lease IN (SELECT json_array_elements_text($5::text::json)))
