@@ -72,7 +72,7 @@ REFUSED = {
     "columns": {ADDED},
     "query": {ADDED, REMOVED},
 }
-WAYS = ["directly", pytest.param("compose", marks=needs_root)]
+WAYS = ["directly", pytest.param("compose", marks=[needs_root, pytest.mark.repeats])]
 POSTGRESQL_GRANTS = """
     SELECT o.name, a.privilege_type, a.grantee::regrole::text
       FROM (SELECT oid::regclass::text, relacl FROM pg_class UNION ALL SELECT nspname::text, nspacl FROM pg_namespace
