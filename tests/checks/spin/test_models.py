@@ -9,7 +9,7 @@ import models
 @pytest.fixture(name="found", scope="module")
 def fixture_found(request):
     """All runs that are asked for are begun at once; the first to ask waits longest."""
-    asked = [item.callspec.params["run"] for item in request.session.items if hasattr(item, "callspec")]
+    asked = [item.callspec.params["run"] for item in request.session.items if item.path == request.path and hasattr(item, "callspec")]
     futures = models.search_all(dict.fromkeys(asked))
     yield lambda run: futures[run].result()
     for future in futures.values():
