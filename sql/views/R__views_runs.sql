@@ -32,7 +32,7 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                                               THEN 'give the job a discard that undoes all of its writes, and its next call starts over' END
                   WHEN 'wait' THEN 'a later attempt is running'
                   WHEN 'timer' THEN coalesce('it waits for ' || o.waits_for, concat('the job tries again at its next call',
-                    CASE WHEN j.failures > 0
+                    CASE WHEN j.failures > 0 AND c.after IS NULL
                       THEN '. If your fix changes its results, raise its version, or committed chunks keep the old ones' END))
                   WHEN 'call' THEN 'it goes on only when the job is called for this period. If the timer has moved on, call it by hand'
                   WHEN 'recheck' THEN 'correct the cause. After a retry, it starts over if what it reads or its version has changed, and'

@@ -150,7 +150,7 @@ static bool check_coordinator(struct removal *removal) {
                 "nobody, give that name to --despite");
     refuse_fact(removal, CHANGED_PERIOD, "a sealed period's total may be out of date",
                 "settle its differences by other means, because no later period will pay a correction. Then run the "
-                "'dismiss' command that 'leasectl stuck' prints");
+                "'dismiss' command that 'leasectl stuck' prints" UNLESS_SHARED);
     refuse_fact(removal, NEIGHBOR, "another application is set up in this database",
                 "it needs the set-up, so remove only your guards, with 'leasectl guard remove'. If that is a former "
                 "name of this application, or if it leaves too, give that name to --despite");
