@@ -96,8 +96,8 @@ def test_counts__are_exact_up_to_a_limit_and_estimated_above(lane):
         " SELECT 'cleanup', i, 'finished', now() FROM generate_series(1, 130000) i"
     )
     counts = {row[0]: row for row in report(lane, "kinds", 10)}
-    assert (counts["delivery"][5], counts["settlement"][1], counts["delivery"][-2]) == (3000, 3000, None)
-    assert counts["cleanup"][-2] == "finished" and 117000 < counts["cleanup"][9] < 143000
+    assert (counts["delivery"][5], counts["settlement"][1], counts["delivery"][12]) == (3000, 3000, None)
+    assert counts["cleanup"][12] == "finished" and 117000 < counts["cleanup"][9] < 143000
 
 
 @pytest.mark.parametrize("table", ["lease_gate.resource", "lease_gate.effect"])

@@ -37,8 +37,8 @@ def questions(lane):
         "stuck": "SELECT * FROM lease.run_problems",
         "metrics": "SELECT * FROM lease.watched_state",
         "jobs": query_of(lane, "jobs", None, 100),
-        "periods": query_of(lane, "periods", "settlement", "zz", None, None, 100),
-        "period": query_of(lane, "periods", "settlement", None, f"zz/{day(3)}", None, 1),
+        "periods": query_of(lane, "periods", "settlement", "zz", None, None, None, 100),
+        "period": query_of(lane, "periods", "settlement", None, f"zz/{day(3)}", None, None, 1),
     }
 
 
