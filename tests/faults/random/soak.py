@@ -278,13 +278,19 @@ class Soak(Storm):
         assert ended >= self.sent["files"], f"{self.sent['files'] - ended} files are not done"
         delivered = self.place.database.value("SELECT count(*) FROM lease.leases WHERE kind = 'delivery' AND state = 'finished' AND lease ~ '^m'")
         assert delivered == self.sent["deliveries"], f"{self.sent['deliveries'] - delivered} messages are not delivered"
-        return self.place.is_idle()
+        return True
+
+    def has_consumed(self, ends):
+        consumed = self.place.consumed()
+        return all(consumed.get(partition, 0) >= end for partition, end in ends.items())
 
     def converge(self, limit):
         self.heal()
         self.events.place_of("delivery", "resume", "delivery", {})
         begun = time.monotonic()
         eventually(self.has_converged, limit, "everything that was asked for is done", every=0.2)
+        ends = self.place.ends()      # The workers keep claiming, so the topics are idle only once those have stopped.
+        eventually(lambda: self.has_consumed(ends), limit, "the backlog is consumed", every=0.2)
         took = time.monotonic() - begun
         assert self.stop(), "a worker did not end in order"      # the people say their last words
         self.place.wait_idle(60)
