@@ -46,7 +46,7 @@ def test_starter(installed_java_client, tmp_path, boot, status, message):
     with zipfile.ZipFile(next(tmp_path.glob(f"target/dependency/{STARTER}-*.jar"))) as jar:
         properties = json.loads(jar.read("META-INF/spring-configuration-metadata.json"))["properties"]
     documented = re.findall(r"`(leasehold\.[a-z-]+)", (ROOT / "docs/clients/java.md").read_text(encoding="utf-8"))
-    assert {one["name"] for one in properties} <= set(documented) and len(properties) == 11
+    assert {one["name"] for one in properties} <= set(documented) and len(properties) == 12
     assert all(one["description"] for one in properties)
 
 
