@@ -24,7 +24,7 @@ COPY_JARS = "org.apache.maven.plugins:maven-dependency-plugin:copy-dependencies"
 START_TRIES = 3      # a free port can be taken by somebody else before the broker gets it
 
 JVM = ["-Xms256m", "-Xmx512m", "-XX:+UseSerialGC", "-Xshare:auto", "-XX:-UsePerfData"]
-JVM_QUICK = ["-XX:TieredStopAtLevel=1"]      # starts sooner, runs slower: for tests, never for benchmarks
+JVM_QUICK = ["-XX:TieredStopAtLevel=1"]      # starts sooner, runs slower: for short tests, never for benchmarks
 
 # Of a broker alone and of one among several; each is its own controller.
 ANY_BROKER = """\

@@ -188,8 +188,9 @@ def run_on_system(options):
     # The tests connect thousands of times, and SCRAM's key stretching would take a twentieth of their processor time.
     # A server that a test starts for itself still uses SCRAM.
     authentication = SCRAM if options.bench else "md5"
+    quick = not options.bench and not options.long
     with temporary_folder(in_memory=not options.bench) as folder:
-        with System(folder, options.broker, options.database, not options.bench, options.parts, authentication) as system:
+        with System(folder, options.broker, options.database, quick, options.parts, authentication) as system:
             try:
                 code = run_command(options.command, system.environment(options.build))
             finally:
@@ -294,6 +295,7 @@ def parse(words):
     parser.add_argument("--database", help="use this server (conninfo of a superuser)")
     parser.add_argument("--build", default="build", help="the folder with the binaries")
     parser.add_argument("--bench", action="store_true", help="run the broker with benchmark settings")
+    parser.add_argument("--long", action="store_true", help="let the JVM optimize the broker, which pays off after some minutes")
     parser.add_argument("--parts", default="database,broker", type=lambda text: [part for part in text.split(",") if part])
     commands = parser.add_subparsers(dest="action", required=True)
     run = commands.add_parser("run")
