@@ -160,3 +160,15 @@ def test_loss__answers_and_grants_that_come_twice_change_nothing(stage):
     probe.wait_for("settled", lease="file-2")                              # behind the repeats
     assert len(probe.find("begin")) == 2 and len(probe.find("settled")) == 2
     assert probe.stats()["claimed"] == 2
+
+
+def test_loss__refused_renewals_go_one_by_one_and_the_work_is_told_in_time(stage):
+    first = stage.probes.pool(name="first", ttl_ms=6000, concurrency=2, credit=2)
+    for lease in ("file-1", "file-2"):
+        stage.request(lease, "slow", ms=60000)
+    first.wait_for("begin", count=2)
+    stage.place.ctl("kind", "set", "cleanup", "--ttl", "3s", "--ttl-max", "5s")
+    second = stage.probes.pool(name="second", ttl_ms=5000)
+    for lease in ("file-1", "file-2"):
+        assert first.wait_for("lost", lease=lease)["at"] < second.wait_for("begin", lease=lease)["at"]
+    assert "a renew of 1 items was refused: malformed, ttl_above_maximum in field ttl_ms" in first.log_tail()
