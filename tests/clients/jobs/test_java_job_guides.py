@@ -31,7 +31,7 @@ def write_pages(folder, batch_job="batch", version=1):
     programs = snippets("job-plain.md", "job", "rehearsal", "payments")
     for code in snippets("job-spring-batch.md", "job", "rehearsal"):
         programs.append(code.replace('"royalties"', f'"{batch_job}"').replace("version = 1", f"version = {version}"))
-    seal = snippet("job-plain.md", "seal").replace('"amount"', '"rate"')
+    seal = snippet("job-plain.md", "seal")
     programs[0] = programs[0].replace(".execute(", f"{seal}.execute(")
     imports = "".join(f"import {name}.*;" for name in IMPORTS)
     (folder / "Pages.java").write_text(f"package shop; {imports} {' '.join(programs)}")
@@ -41,7 +41,7 @@ def write_pages(folder, batch_job="batch", version=1):
 def fill(shop):
     shop.query("DROP TABLE payout")
     shop.query(
-        "CREATE TABLE payout (id serial PRIMARY KEY, period varchar(20), contract_id int, rate int, revenue int)"
+        "CREATE TABLE payout (id serial PRIMARY KEY, period varchar(20), contract_id int, amount int, revenue int)"
     )
     shop.query("CREATE TABLE sale (id int PRIMARY KEY, contract_id int, amount int, booked_at datetime(6))")
     shop.query(snippet("job-plain.md", "unique"))

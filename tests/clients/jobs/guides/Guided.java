@@ -176,7 +176,7 @@ class Payout {
     @Id @GeneratedValue(strategy = GenerationType.IDENTITY) Long id;
     String period;
     long contractId;
-    int rate;
+    int amount;
     Integer revenue;
 
     Payout() {}
@@ -185,7 +185,7 @@ class Payout {
         this.period = period;
         this.revenue = revenue;
         contractId = contract.id;
-        rate = contract.rate;
+        amount = contract.rate;
     }
 }
 
