@@ -1,6 +1,6 @@
 """Every command of README.md and docs/ is run as a reader would, in the order in which it stands: each page in a shell of its own, on a server and topics that
 nobody else uses. Commands of `sh` blocks must succeed. `console` blocks are transcripts: what is printed must have the same form, whatever the numbers, names of hosts and
-times; `…` stands for anything, and a line of it for any lines. `LEASE_TEST_WRITE=1` writes transcripts that differ anew.
+times; `…` stands for anything, and a line of it for any lines. `LEASE_TEST_WRITE=1` writes a page's transcripts anew if one differs.
 
 What cannot be run here is listed in ELSEWHERE; of that, and of every command in the text, at least the options must be there."""
 import os
@@ -258,7 +258,7 @@ def play(commands, world, place, seen=tuple(SEEN), **more):
 
 
 def write_anew(page, commands):
-    """Transcripts that differ, as they came."""
+    """Replaces these commands' transcripts with their output."""
     lines = page.read_text(encoding="utf-8").splitlines()
     for command in reversed(commands):
         first = command.line - 1 + len(command.text.splitlines())
@@ -269,9 +269,11 @@ def write_anew(page, commands):
 def check(page, commands):
     failed = [command for command in commands if command.shown is None and command.code not in (None, 0)]
     assert not failed, "\n".join(f"{page.name}:{command.line}: {command.text} ended with {command.code}\n" + "\n".join(command.said) for command in failed)
-    differ = [command for command in commands if command.shown is not None and command.said is not None and not is_as_shown(command.shown, command.said)]
+    shown = [command for command in commands if command.shown is not None and command.said is not None]
+    differ = [command for command in shown if not is_as_shown(command.shown, command.said)]
     if differ and os.environ.get("LEASE_TEST_WRITE"):
-        write_anew(page, differ)
+        # All whole transcripts come from one run, or their numbers and times would contradict each other.
+        write_anew(page, [command for command in shown if command in differ or "…" not in "".join(command.shown)])
     else:
         assert not differ, "\n".join(f"{page.name}:{command.line}: $ {command.text}\n" + "\n".join(command.said) for command in differ)
 
