@@ -61,7 +61,8 @@ def restored_afterwards(server):
     yield server
     server.disconnect_all()
     for name, value in variables - set(server.query("SHOW GLOBAL VARIABLES")):
-        server.query(f"SET GLOBAL {name} = %s", [int(value) if value.isdigit() else value])
+        if name != "gtid_executed":  # From MySQL 9.5 on, every commit raises it by default.
+            server.query(f"SET GLOBAL {name} = %s", [int(value) if value.isdigit() else value])
     with contextlib.closing(server.connect(init_command="SET foreign_key_checks = 0")) as connection:
         for (name,) in set(server.query("SHOW DATABASES")) - databases:
             rows_of(connection, f"DROP DATABASE `{name.replace('`', '``')}`")
