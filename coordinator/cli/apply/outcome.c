@@ -73,6 +73,6 @@ enum cli_exit outcome_dismiss(struct cli *cli, const char *application) {
     db_free(db);
     if (!is_ok)
         return cli_fail_with(cli, &error);
-    cli_note(cli, "no run for %s is listed now", application);
+    cli_note(cli, "dismissed: 'leasectl stuck' now reports no run of 'leasectl apply' for %s", application);
     return CLI_YES;
 }
