@@ -119,7 +119,8 @@ def test_nothing_owed__costs_the_same_queries_after_ten_years(job, stack, monkey
         job.shop.query(f"INSERT INTO leasehold_job (run, part, fence, commits, state) VALUES {values}")
         job.shop.query("DELETE FROM settled")
         monkeypatch.setattr(leasehold._job.calendar_call, "FREE_S", 3600)
-        call()
+        for _ in range(3):  # A long calendar notes that it owes nothing, and then ignores the future rows.
+            call()
         with monkeypatch.context() as cut_off, leasehold.Client("127.0.0.1:1") as unconnected:
             cut_off.setattr(job, "client", unconnected)
             queries.clear()

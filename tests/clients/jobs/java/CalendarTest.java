@@ -309,6 +309,7 @@ class CalendarTest extends Earnings {
                 JobCall call = own.job(job, JobCalendar.of(Every.DAY, first.toString(), "Asia/Seoul"))
                         .reads("contract/*").output(OUTPUT);
                 call.execute(this::pay);
+                call.execute(this::pay); // notes that a long calendar owes nothing
                 statements.clear();
                 assertEquals(ALREADY_FINISHED, call.execute(this::pay));
                 costs.add(statements.stream().filter(sql -> !sql.toString().startsWith("UPDATE")).toList().size());
