@@ -11,7 +11,7 @@ import pytest
 
 SERVERS = {"postgresql", "postgres", "mariadb", "mysql", "any_mysql", "any_mysql_server", "sqlite"}
 FRAMEWORKS = {"django", "sqlalchemy", "driver", "psycopg", "psycopg2", "asyncpg", "pymysql", "MySQLdb"}
-VERSIONS = {"boot", "django"}  # the names of parameters that give a framework's version
+VERSIONS = {"batch", "boot", "django", "kafka_of"}  # the names of parameters that give a framework's version
 _passed = set()  # All tests of a file run in one process.
 
 

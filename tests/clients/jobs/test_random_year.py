@@ -36,7 +36,7 @@ from spring_builds import OPTIONAL, compile_java, join, libraries, starter
 from system import temporary_folder
 from waiting import eventually
 
-pytestmark = [pytest.mark.early, pytest.mark.timeout(5400)]
+pytestmark = [pytest.mark.long, pytest.mark.early, pytest.mark.timeout(5400)]
 
 HERE = Path(__file__).with_name("year")
 CONTRACTS, MONTHS = 60, 16

@@ -7,8 +7,13 @@ from services import state_of, wait_for_state
 
 
 @pytest.fixture(scope="module", params=[3, 4])
-def jvms(request, place):
-    options = {"boot": request.param, "properties": {"leasehold.database": "dataSource"}}
+def boot(request):
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def jvms(boot, place):
+    options = {"boot": boot, "properties": {"leasehold.database": "dataSource"}}
     with Application(place, "jpa", **options) as manager, Application(place, "jpa", **options) as worker:
         yield manager, worker
     for (table,) in place.database.query("SELECT tablename FROM pg_tables WHERE tablename ~ '^batch_(job|step)'"):

@@ -92,9 +92,14 @@ REFUSED = {
 
 
 @pytest.fixture(scope="module", params=[3, 4, pytest.param(3.2, marks=pytest.mark.repeats)], ids="boot{}".format)
-def app(request, place):
+def boot(request):
     """Spring Boot 4 has Spring Batch 6 and Hibernate 7. The oldest version that the starter accepts is 3.2."""
-    with Application(place, "jpa", boot=request.param) as app:
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def app(boot, place):
+    with Application(place, "jpa", boot=boot) as app:
         yield app
 
 
