@@ -78,6 +78,8 @@ def test_page__pays_corrections_and_carries_small_and_negative_balances(own_plac
         shop.database.admin.query("UPDATE sale SET amount = -200 WHERE seller_id = 501")
         first_differences = differences_query(framework, server, months[0])
         assert [row[:2] for row in shop.database.admin.query(first_differences)] == [(501, -70)]
+        shop.database.admin.query("UPDATE payout SET rate = 0.9")
+        assert [row[:2] for row in shop.database.admin.query(first_differences)] == [(501, -90)]
         shop.database.admin.query(f"ALTER TABLE payout {ALLOW_NO_RATE[server]}")
         shop.database.admin.query("UPDATE payout SET rate = NULL")
         assert [row[:2] for row in shop.database.admin.query(first_differences)] == [(501, None)]
