@@ -13,6 +13,7 @@ from example_shops import SERVERS, add_sellers, copied_shop, sell
 from pages import snippet
 
 WHO = ("--actor", "ann", "--reason", "a test")
+UNDERPAID = "COALESCE(p.amount, 0) - CAST(t.amount AS DECIMAL(20, 2))"
 ALLOW_NO_RATE = {"postgresql": "ALTER rate DROP NOT NULL", "mysql": "MODIFY rate decimal(5, 4)"}
 
 
@@ -90,3 +91,10 @@ def test_page__pays_corrections_and_carries_small_and_negative_balances(own_plac
         own_place.ctl(*words, app_database=shop.database.url(OWNER))
         following = f"settlement/royalties/{months[1]}"
         shop.wait_for(lambda: following in [row["subject"] for row in late_changes()], "the next month is listed")
+
+        taxed = differences.replace(UNDERPAID, block("taxed"))
+        shop.database.admin.query("UPDATE leasehold_transfer SET amount = '1160' WHERE payee = '1'")
+        assert [row[:2] for row in shop.database.admin.query(differences)] == [(1, 40)]
+        assert not shop.database.admin.query(taxed)
+        shop.database.admin.query("UPDATE payout SET amount = 2200 WHERE amount = 1200")
+        assert [row[:2] for row in shop.database.admin.query(taxed)] == [(1, 1000)]
