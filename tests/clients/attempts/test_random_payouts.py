@@ -1,6 +1,8 @@
 """Payouts under random cancels, expiries, exceptions, rollbacks and kills. Replay with LEASE_TEST_SEED.
 
 In each round, every unfinished payout makes one attempt, with a fault at a random step. The last round has no faults.
+A changed rate may stop a payout, and some seeds would stop them all. So the first payout keeps its rate,
+and must finish.
 """
 
 import os
@@ -37,13 +39,13 @@ CREATE PROCEDURE pay_fenced(p_name text, p_part int, p_fence bigint) LANGUAGE sq
 UNFENCE = "SELECT lease.unfence_table('payout'); DROP PROCEDURE pay_fenced; ALTER TABLE payout DROP fence"
 
 
-def with_fault(shape, chance, framework):
+def with_fault(shape, chance, framework, keeps_rate):
     places = [at for at, letter in enumerate(shape) if letter in FAULTS and shape[at - 1] in " ("]
     chosen = chance.choice(places) if chance else None
     letters = list(shape)
     for at in places:
         faults = FAULTS[shape[at]] + (["checked"] if framework == "jpa" else [])
-        if shape.startswith("leased"):  # that method has no form that stalls
+        if keeps_rate or shape.startswith("leased"):  # an expiry edits the rate, and `leased` has no form that stalls
             faults.remove("expire")
         letters[at] = chance.choice(faults) if at == chosen else "read"
     return "".join(letters)
@@ -64,7 +66,7 @@ def play_round(place, app, shapes, chance, doomed, is_transactional):
     calls = {}
     for name, shape in shapes.items():
         if state_of(place, name) in (None, "free"):
-            script = with_fault(shape, chance, app.framework)
+            script = with_fault(shape, chance, app.framework, keeps_rate=name == next(iter(shapes)))
             print(name, script)
             if "doom" in script and app.framework == "jpa":  # Spring cannot tell that a failed commit left nothing
                 doomed.add(name)
@@ -91,6 +93,7 @@ def test_every_finished_payout_is_there_once_at_one_rate(place, request, framewo
     chance, doomed = random.Random(seed), set()
     forms, is_transactional = [BARE] if options == "fenced" else SHAPES[framework], options == "transactional"
     shapes = {f"{framework}-{options}-{at}": forms[at % len(forms)] for at in range(PAYOUTS)}
+    steady, *edited = shapes
     with Application(place, framework) as app:
         if options == "fenced":
             app.query(FENCE)
@@ -99,10 +102,10 @@ def test_every_finished_payout_is_there_once_at_one_rate(place, request, framewo
             play_round(place, app, shapes, chance if number < ROUNDS else None, doomed, is_transactional)
             place.wait_idle()
             finished = check(place, app, shapes)
-            for name in shapes:
+            for name in edited:
                 if chance.random() < (0.6 if "once:2" in shapes[name] else 0.3):
                     app.set_rate(name, chance.randrange(100))
-    assert finished
+    assert steady in finished
     for name in shapes.keys() - finished:  # it may stop only if it may have committed at a rate that was then edited
         assert shapes[name] != REDONE and len(set(app.rates(name))) <= 1, name
         assert app.rates(name) or shapes[name] == RESUMED or name in doomed or not is_transactional, (
