@@ -99,3 +99,17 @@ def test_change__is_offered_a_redo_first_until_the_release_has_begun(lane):
     assert [command.split()[1] for command in commands(lane, "late_rows")] == ["start-over", "dismiss"]
     lane.decide(period(release) | {"job": "out"})
     assert [command.split()[1] for command in commands(lane, "late_rows")] == ["dismiss", "start-over"]
+
+
+def test_redo_for_a_late_sale__is_offered_only_at_unchanged_rates(lane):
+    def condition_of_the_redo():
+        choices = lane.value("SELECT choices FROM lease.run_problems WHERE code = 'late_rows'")
+        return next(choice["condition"] for choice in choices if "start-over" in choice["command"])
+
+    release = OLD.replace("pay", "out")
+    finish(lane)
+    lane.decide(report(release, calendar={"after": "pay"}))
+    lane.decide(report(code="changed", why=FIRST, again=True))
+    assert "no rate has changed" in condition_of_the_redo()
+    lane.decide(period(release) | {"job": "out"})
+    assert "no rate has changed" in condition_of_the_redo()

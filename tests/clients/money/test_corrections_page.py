@@ -75,6 +75,9 @@ def test_page__pays_corrections_and_carries_small_and_negative_balances(own_plac
         assert not shop.database.admin.query(differences)
         own_place.ctl(*shlex.split(correction["command"])[1:])
         assert late_changes() == []
+        shop.database.admin.query("UPDATE correction SET rate = 0.6 WHERE seller_id = 503")
+        assert [row[:2] for row in shop.database.admin.query(differences)] == [(503, 500)]
+        shop.database.admin.query(block("book") + differences)
 
         shop.database.admin.query("UPDATE sale SET amount = -200 WHERE seller_id = 501")
         first_differences = differences_query(framework, server, months[0])
