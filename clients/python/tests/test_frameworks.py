@@ -50,6 +50,22 @@ def test_django__does_not_count_a_chunk_that_is_marked_for_rollback(payroll, dja
         payroll.settle(work, database="shop")
 
 
+def test_django__finishes_a_run_while_databases_are_added(payroll, django, monkeypatch):
+    def find_while_a_tenant_is_added(connections, alias):
+        aliases = django.connections.settings
+        monkeypatch.setitem(aliases, f"tenant{len(aliases)}", aliases["shop"])
+        return find(connections, alias)
+
+    find = django.ConnectionHandler.__getitem__
+    with monkeypatch.context() as patch:
+        patch.setattr(django.ConnectionHandler, "__getitem__", find_while_a_tenant_is_added)
+        with payroll.client.run("settlement", "bonus"):
+            pass
+    assert "tenant2" in django.connections
+    with pytest.raises(leasehold.Refused, match="finished"), payroll.client.run("settlement", "bonus"):
+        pass
+
+
 def test_django__refuses_a_deleter_with_a_coroutine_in_its_transaction(django):
     async def forget(*_):
         pass

@@ -1,6 +1,7 @@
 """Django's transactions. It has no hook before a commit, so the methods of its connection class are wrapped."""
 
 import contextlib
+import copy
 import functools
 import importlib
 import itertools
@@ -108,7 +109,10 @@ def _connections() -> list[Any]:
     if not sys.modules["django.conf"].settings.configured:
         return []
     hooks.require("Django", OLDEST)
-    return list(sys.modules[MODULE].connections.all(initialized_only=True))
+    # Another thread may add a tenant's database meanwhile, so this goes through a copy of the aliases.
+    connections = copy.copy(sys.modules[MODULE].connections)
+    connections.settings = dict(connections.settings)
+    return list(connections.all(initialized_only=True))
 
 
 def _is_test(db: Any) -> bool:
