@@ -52,11 +52,23 @@ class Browser:
         return self.driver.find_elements(By.CSS_SELECTOR, selector)
 
     def text(self, selector="body"):
-        """What can be seen of it; nothing while the page is being renewed."""
+        """What can be seen of it; nothing if it is not there."""
         try:
-            return self.find(selector).text
-        except (NoSuchElementException, StaleElementReferenceException):
+            return self._read_one_version(lambda: self.find(selector).text)
+        except NoSuchElementException:
             return ""
+
+    def texts(self, selector):
+        """What can be seen of each match."""
+        return self._read_one_version(lambda: [one.text for one in self.all(selector)])
+
+    def _read_one_version(self, read):
+        """A page renews itself every few seconds. If that happens during a reading, the new version is read."""
+        while True:
+            try:
+                return read()
+            except StaleElementReferenceException:
+                continue
 
     def press_enter_on(self, selector):
         """As a person at the keyboard: once it has the focus, the page stays as it is."""

@@ -207,7 +207,7 @@ def test_job_page__has_every_day_and_follows_progress(browser, console, stage):
     command = change["choices"][0]["command"]
     assert f" settlement/royalties/{NAMES[CHANGED]} " in command
     eventually(lambda: browser.run("return navigator.clipboard.readText()") == command)
-    browser.run("arguments[0].focus()", browser.all(".days a")[REDONE[0]])
+    browser.run("document.querySelectorAll('.days a')[arguments[0]].focus()", REDONE[0])
     browser.driver.switch_to.active_element.click()
     browser.wait_text("main", "what it reads has changed")
     assert "the connection was reset" in browser.text("main")
@@ -220,7 +220,7 @@ def test_page_of_a_release__counts_its_transfers_and_names_the_unpaid(browser, c
     shown = [(name.lower(), text) for name, text in browser.run(cells)]
     assert {name for name, text in shown if text == "1"} == {"waiting", "sent", "refused", "undecided"}
     assert {text.rpartition("/")[2] for name, text in shown if name == "transfer"} == {"2", HOSTILE}
-    headings = [one.text for one in browser.all("#transfers h3")]
+    headings = browser.texts("#transfers h3")
     assert headings == ["2026-04: Undecided, and perhaps paid", "2026-04: Refused, and not paid"]
     assert ("total amount", "30616") in shown
     assert "7654" not in browser.text("main") and not browser.open(console.url(JOB)).all("#transfers")

@@ -152,11 +152,10 @@ def test_a_group__opens_to_its_choices_and_leads_to_the_rest(browser, console, s
         browser.press_enter_on(summary)
     browser.shoot("opened")
     (changed,) = stage.place.ctl_json("stuck", "--problem", "late_change")
-    assert [one.text for one in browser.all("#late_change code:not(.finding code)")] == [
-        one["command"] for one in changed["choices"]
-    ]
+    assert browser.texts("#late_change code:not(.finding code)") == [one["command"] for one in changed["choices"]]
     assert browser.text("#late_change .finding summary") == "About late_change"
-    assert "\\n" not in "".join(one.get_attribute("textContent") for one in browser.all(".finding"))
+    findings = browser.run("return [...document.querySelectorAll('.finding')].map(one => one.textContent)")
+    assert "\\n" not in "".join(findings)
     assert changed["cause"] in browser.text("#late_change") and not browser.all("main img")
     assert browser.text("#late_change .destroys").startswith("this destroys the period's output")
     assert (len(browser.all("#failed .entries > li")), browser.text("#failed .rest")) == (5, "Show the others")
@@ -169,7 +168,7 @@ def test_a_blocked_period__has_one_state_and_one_count_of_attempts(browser, cons
     assert stage.place.ctl_json("show", "settlement/fees/2026-05")["state"] == "free"
     browser.look()
     browser.open(console.url(BLOCKED))
-    pairs = [one.text.split("\n")[:2] for one in browser.all("main dl > div")]
+    pairs = [text.split("\n")[:2] for text in browser.texts("main dl > div")]
     assert [value for name, value in pairs if name in ("STATE", "CONDITION")] == ["blocked"]
     assert [value for name, value in pairs if name.startswith("ATTEMPT")] == ["2"]
     assert "free" not in browser.text("main") and browser.text("main").count("--paid-elsewhere") == 1
