@@ -14,6 +14,10 @@ static bool finds_on_mysql(struct app_db *db, const char *sql) {
            app_db_query(db, sql, NULL, 0, &(struct app_reader){app_db_note_row, &found}, &unread) && found;
 }
 
+static bool can_read_pins(struct app_db *db, struct error *error) {
+    return app_db_query(db, "SELECT 1 FROM lease_guard.pinned LIMIT 0", NULL, 0, NULL, error);
+}
+
 /* MySQL denies a login even a lease_guard that does not exist. */
 static bool has_only_an_outbox(struct app_db *db) {
     static const char sql[] =
@@ -30,11 +34,13 @@ bool app_reports_has_only_records(struct app_db *db) {
         "AND table_name = 'leasehold_effect') "
         "AND NOT EXISTS (SELECT 1 FROM information_schema.triggers WHERE event_object_schema = DATABASE() "
         "AND LEFT(trigger_name, 12) = 'lease_guard_')";
-    return finds_on_mysql(db, sql);
+    /* MySQL hides triggers from a restricted login, so the guard's own tables are asked too. */
+    struct error unread;
+    return finds_on_mysql(db, sql) && !can_read_pins(db, &unread);
 }
 
 bool app_reports_has_pins(struct app_db *db, bool *ret_found, struct error *error) {
-    *ret_found = app_db_query(db, "SELECT 1 FROM lease_guard.pinned LIMIT 0", NULL, 0, NULL, error);
+    *ret_found = can_read_pins(db, error);
     return *ret_found || has_code(error, "42P01") || has_code(error, "3D000") ||
            (has_code(error, "42501") && has_only_an_outbox(db));
 }

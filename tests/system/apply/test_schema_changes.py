@@ -68,3 +68,15 @@ def test_migration__is_reported_if_it_stops_starts_and_apply_repairs_it(place, a
     application.apply(place, "--check").check(YES)
     assert damage(place, application) == []
     assert_rejected_during_a_run(place, application, f"UPDATE {rejected} = 7 WHERE id = 1")
+
+
+@pytest.mark.default_for("mariadb")
+def test_guard_without_any_trigger__is_reported(place, application):
+    """So it looks after a restore without triggers. To a restricted login on MySQL, every guard looks so."""
+    if not application.is_mysql:
+        pytest.skip("every login sees PostgreSQL's triggers")
+    application.set_up(place)
+    for name, *_ in application.admin.query("SHOW TRIGGERS"):
+        application.admin.query(f"DROP TRIGGER `{name}`")
+    (problem,) = damage(place, application)
+    assert "a trigger is missing" in problem["cause"]
