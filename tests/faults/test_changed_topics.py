@@ -303,6 +303,13 @@ def test_accept_in_the_middle_of_a_taking_leaves_no_partition_halted(place):
     accept(site)
     site.coordinator.thaw()
     eventually(lambda: "partition_count_changed" in site.coordinator.log_text(), 30, "the first half was taken with the old count")
+    # The log has the halt before /readyz does, so only records that are read prove that the halt is over.
+    events = place.events()
+    for partition in range(13):
+        events.send_raw("lease.renewals", "key", b"no event", [], partition=partition)
+    events.flush()
+    read = "SELECT count(*) FROM lease.partitions WHERE topic = %s AND next_offset > 0"
+    eventually(lambda: place.database.value(read, [site.topic]) == 13, 30, "each partition is read")
     site.coordinator.wait_ready(30)
     assert site.coordinator.metric("lease_partitions_halted") == 0
 
