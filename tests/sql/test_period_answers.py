@@ -110,6 +110,6 @@ def test_redo_for_a_late_sale__is_offered_only_at_unchanged_rates(lane):
     finish(lane)
     lane.decide(report(release, calendar={"after": "pay"}))
     lane.decide(report(code="changed", why=FIRST, again=True))
-    assert "no rate has changed" in condition_of_the_redo()
+    assert "no rate or formula has changed" in condition_of_the_redo()
     lane.decide(period(release) | {"job": "out"})
-    assert "no rate has changed" in condition_of_the_redo()
+    assert "no rate or formula has changed" in condition_of_the_redo()

@@ -185,7 +185,7 @@ def test_stuck__prints_each_choice_under_its_problem(reader):
         "once you have booked each payee's difference as a correction that a later period pays:",
         "leasectl dismiss settlement/fees/4 --seen TOKEN" + WHO,
         "if the whole period is wrong, or if you have neither sent nor corrected any of it "
-        "and no rate has changed since; the job's discard must undo all its writes; "
+        "and no rate or formula has changed since; the job's discard must undo all its writes; "
         "this DESTROYS the period's output, "
         "at the job's next call:",
         "leasectl start-over settlement/fees/4 --discard --app-database URL" + WHO,
