@@ -363,12 +363,16 @@ bool transfer_record_write_rows(struct app_db *db, struct buf *rows, struct erro
     return query_any_age(db, name, (const char *const[]){buf_text(rows)}, 1, 1, NULL, error);
 }
 
+static bool add_records(struct app_db *db, const char *amounts, struct error *error) {
+    return app_job_query(db, cli_query("appdb/transfer_add_records"), &amounts, 1, NULL, error);
+}
+
 bool transfer_record_doubt_all(struct app_db *db, int64_t since_us, struct error *error) {
     const char *const values[] = {TRANSFER_SENDS_MAX,
                                   "a restore has lost its record, and it may have been sent or stopped longer ago than "
                                   "this installation remembers",
                                   LOG_N(since_us / 1000000)};
-    return app_job_query(db, cli_query("appdb/transfer_add_records"), NULL, 0, NULL, error) &&
+    return add_records(db, "positive", error) &&
            query_any_age(db, "appdb/transfer_doubt_recorded", values, 3, 2, NULL, error);
 }
 
@@ -376,8 +380,13 @@ bool transfer_record_keep_stops(struct app_db *db, struct error *error) {
     const char *stops =
         app_db_dialect(db) == APP_MYSQL ? "appdb/transfer_keep_stops_mysql" : "appdb/transfer_keep_stops";
     const char *detail = "it may have been stopped before Leasehold was installed anew", *sends = TRANSFER_SENDS_MAX;
-    bool is_ok = app_job_query(db, cli_query("appdb/transfer_add_records"), NULL, 0, NULL, error) &&
+    bool is_ok = add_records(db, "negative too", error) &&
                  app_job_query(db, cli_query(stops), &detail, 1, NULL, error) &&
                  app_job_query(db, cli_query("appdb/transfer_keep_refusals"), &sends, 1, NULL, error);
+    return is_ok || strcmp(error->code, "42P01") == 0; /* The application sends no transfers. */
+}
+
+bool transfer_record_find_perhaps_booked(struct app_db *db, const struct app_reader *reader, struct error *error) {
+    bool is_ok = query_any_age(db, "appdb/transfer_perhaps_booked", NULL, 0, 0, reader, error);
     return is_ok || strcmp(error->code, "42P01") == 0; /* The application sends no transfers. */
 }

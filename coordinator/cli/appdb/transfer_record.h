@@ -82,5 +82,8 @@ bool transfer_record_write_rows(struct app_db *db, struct buf *rows, struct erro
 bool transfer_record_doubt_all(struct app_db *db, int64_t since_us, struct error *error) MUST_USE;
 /* Leaves to an operator each transfer that an operator of the earlier installation may have stopped. */
 bool transfer_record_keep_stops(struct app_db *db, struct error *error) MUST_USE;
+/* Gives the reader the name of each transfer whose difference an operator may have dismissed as booked. */
+bool transfer_record_find_perhaps_booked(struct app_db *db, const struct app_reader *reader, struct error *error)
+    MUST_USE;
 
 #endif

@@ -2,6 +2,7 @@
 #include "common/log.h"
 #include "coordinator/cli/appdb/app_fences.h"
 #include "coordinator/cli/appdb/transfer_record.h"
+#include "coordinator/cli/apply/adopted_differences.h"
 #include "coordinator/cli/apply/adoption.h"
 #include "coordinator/cli/apply/setup_query.h"
 #include "coordinator/cli/commands.h"
@@ -14,6 +15,7 @@ struct adopt {
     struct adoption seen;
     const char *actor, *reason;
     struct buf generations;
+    struct adopted_differences differences;
     struct error error;
 };
 
@@ -52,6 +54,15 @@ static bool ask_coordinator(struct adopt *adopt, bool *ret_is_awaited) {
     return is_ok;
 }
 
+/* The differences are stored first, because keeping the stops replaces the details that show some of them. */
+static enum cli_exit keep_decisions(struct adopt *adopt) {
+    if (!adopted_differences_read(adopt->db, &adopt->differences, &adopt->error))
+        return app_db_fail(adopt->cli, &adopt->error);
+    if (!adopted_differences_store(adopt->coordinator, &adopt->differences, &adopt->error))
+        return cli_fail_with(adopt->cli, &adopt->error);
+    return transfer_record_keep_stops(adopt->db, &adopt->error) ? CLI_YES : app_db_fail(adopt->cli, &adopt->error);
+}
+
 static enum cli_exit take_over(struct adopt *adopt) {
     struct cli *cli = adopt->cli;
     bool has_pin = false, is_awaited = false;
@@ -71,8 +82,9 @@ static enum cli_exit take_over(struct adopt *adopt) {
                         "installation has only just stopped, try again in a minute",
                         "nothing was changed, because another installation is still %s",
                         has_pin ? "running a job in this database" : "forwarding this database's outbox");
-    if (adoption_is_needed(&adopt->seen) && !transfer_record_keep_stops(adopt->db, &adopt->error))
-        return app_db_fail(cli, &adopt->error);
+    enum cli_exit code = adoption_is_needed(&adopt->seen) ? keep_decisions(adopt) : CLI_YES;
+    if (code != CLI_YES)
+        return code;
     return record(adopt) ? CLI_YES : cli_fail_with(cli, &adopt->error);
 }
 
@@ -88,6 +100,7 @@ static enum cli_exit run(struct cli *cli) {
         : !cli_connect(cli, 0, CLI_QUERY_MS, &adopt.coordinator, &adopt.error) ? cli_fail_with(cli, &adopt.error)
                                                                                : take_over(&adopt);
     buf_release(&adopt.generations);
+    adopted_differences_release(&adopt.differences);
     app_db_free(adopt.db);
     db_free(adopt.coordinator);
     return code;

@@ -17,6 +17,7 @@ struct verdict {
     const char *reference, *receipt, *amount, *reason;
     int64_t payment;
     struct buf who, item_state, currency;
+    bool has_item;   /* The coordinator knows the transfer. */
     bool is_stopped; /* Its item is listed, and an operator has stopped it. */
     struct app_db *db;
     struct transfer_record record;
@@ -94,9 +95,10 @@ static bool read_item_state(struct cli *cli, struct verdict *verdict, struct err
     db_param_text(&params, verdict->reference);
     bool is_ok = cli_connect(cli, 0, CLI_QUERY_MS, &db, error) &&
                  db_query_text(db, cli_query("commands/transfer_state"), &params, &rows, error);
-    buf_append_text(&verdict->item_state, is_ok && db_rows(rows) > 0 ? db_text(rows, 0, 0, NULL) : "waiting");
-    buf_append_text(&verdict->currency, is_ok && db_rows(rows) > 0 ? db_text(rows, 0, 1, NULL) : "");
-    verdict->is_stopped = is_ok && db_rows(rows) > 0 && *db_text(rows, 0, 2, NULL) == '1';
+    verdict->has_item = is_ok && db_rows(rows) > 0;
+    buf_append_text(&verdict->item_state, verdict->has_item ? db_text(rows, 0, 0, NULL) : "waiting");
+    buf_append_text(&verdict->currency, verdict->has_item ? db_text(rows, 0, 1, NULL) : "");
+    verdict->is_stopped = verdict->has_item && *db_text(rows, 0, 2, NULL) == '1';
     db_result_free(rows);
     db_params_release(&params);
     db_free(db);
@@ -185,6 +187,16 @@ static enum cli_exit fail_as_paid(struct cli *cli, const struct verdict *verdict
                     "%s has been paid, or may have been: it is %s", verdict->reference, buf_text(state));
 }
 
+/* An adoption leaves a stopped transfer without an item. A Sender lists it, and does not send it without a retry. */
+static enum cli_exit list_again(struct cli *cli, const struct verdict *verdict) {
+    struct error error;
+    if (!transfer_record_enqueue(verdict->db, verdict->kind, verdict->reference, &verdict->record, &error))
+        return fail_in_record(cli, &error);
+    return cli_fail(cli, CLI_NO, "do not pay it yet: when 'leasectl stuck' reports it, repeat this command or retry it",
+                    "%s is %s, but this installation does not know it, so it is enqueued for a worker to report",
+                    verdict->reference, buf_text(&verdict->record.state));
+}
+
 /* Success tells the operator to pay, so it comes once. A repetition only makes up for a retry that has failed. */
 static enum cli_exit pay_elsewhere(struct cli *cli, struct verdict *verdict) {
     struct transfer_record *record = &verdict->record;
@@ -206,6 +218,8 @@ static enum cli_exit pay_elsewhere(struct cli *cli, struct verdict *verdict) {
     if (transfer_state_find(buf_text(&verdict->item_state))->bank == BANK_YES ||
         (item_is(verdict, "undecided") && !verdict->is_stopped))
         return fail_as_paid(cli, verdict, &verdict->item_state); /* a restore has lost its record */
+    if (!verdict->has_item && (transfer_record_is(record, "refused") || transfer_record_is(record, "returned")))
+        return list_again(cli, verdict);
     if (is_waiting)
         return cli_fail(cli, CLI_NO, "do not pay it yet: stop it with 'leasectl cancel', and repeat this command",
                         "%s is waiting to be sent, or has been purged", verdict->reference);

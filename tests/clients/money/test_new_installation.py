@@ -181,6 +181,56 @@ def test_transfers__are_held_until_adopted_and_nobody_is_paid_again(old, install
     new.audit()
 
 
+@pytest.mark.parametrize("client", ["driver", "java"])
+def test_period_paid_by_batch_file__is_closed_again_and_not_sent(old, install, bank, client):
+    job, period = f"royalties-{secrets.token_hex(3)}", "settlement/send/2026-06"
+    payer = old.payer(client, bank)
+    assert payer.compute(job, "2026-06", {"seal": ["payee", "amount"]}) == "finished"
+    assert payer.release("send", "2026-06", job, "transfers", "another seal") == "not_ready"
+    eventually(lambda: old.ctl("close", period, "--before-paying", *WHO).code == YES, 60, "the release has reported")
+    old.ending.close()
+
+    new = install().serve(old.app, NO)
+    new.ctl("close", period, "--paid-elsewhere", *WHO).check(YES)
+    new.ctl("adopt", *WHO).check(YES)
+    assert new.payer(client, bank).release("send", "2026-06", job, "transfers", "*") == "stopped"
+    assert old.app.keys() == []
+    new.audit()
+
+
+@pytest.mark.parametrize("way", ["retry", "by hand"])
+def test_lost_retry__leaves_a_transfer_that_is_shown_as_unpaid_and_can_be_paid(old, install, bank, way):
+    job = f"royalties-{secrets.token_hex(3)}"
+    transfer = f"transfers/settlement/{job}/2026-06/closed"
+    bank.fate = lambda reference: "refused" if reference.endswith("closed") else "ok"
+    payer = old.payer("driver", bank)
+    payer.work("transfers", "no")
+    old.forward()
+    assert payer.compute(job, "2026-06", {"seal": ["payee", "amount"]}) == "finished"
+    assert payer.release("send", "2026-06", job, "transfers", "*") == "finished"
+    eventually(lambda: old.problems("transfer_refused"), 60)
+    old.ctl("dismiss", transfer, *WHO).check(YES)
+    eventually(lambda: not old.app.keys(), 60, "the stopped transfer leaves the outbox")
+    payer.stop()
+    old.ctl("retry", transfer, *WHO).check(YES)
+    old.ending.close()
+
+    new = install().serve(old.app, NO)
+    new.ctl("adopt", *WHO).check(YES)
+    new.payer("driver", bank).work("transfers", "no")
+    new.forward()
+    (unpaid,) = new.ctl("transfer", "ls", "settlement/send/2026-06", "--state", "unpaid", "-o", "json").check(YES).json
+    assert unpaid["id"] == transfer
+    bank.fate = lambda _reference: "ok"
+    by_hand = ("transfer", "resolve", transfer, "--paid-elsewhere")
+    assert "do not pay it yet" in new.ctl(*by_hand, *WHO).check(NO).err
+    eventually(lambda: new.problems("transfer_refused"), 60, "it is reported, and not sent")
+    new.ctl(*(("retry", transfer) if way == "retry" else by_hand), *WHO).check(YES)
+    eventually(lambda: not old.app.query("SELECT 1 FROM leasehold_transfer WHERE state <> 'sent'"), 60, "it is booked")
+    assert ("closed" in bank.received(f"settlement/{job}/2026-06/")) == (way == "retry")
+    new.audit()
+
+
 def test_transfer_ls__shows_what_was_paid_before_a_redo(old, install, bank):
     def release():
         assert payer.compute(job, "2026-06", {"seal": ["payee", "amount"]}) == "finished"
