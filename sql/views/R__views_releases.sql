@@ -222,6 +222,7 @@ COMMENT ON VIEW lease.resolved_transfers IS 'The transfers on which an operator 
 -- For `leasectl outbox restored`: what is remembered of those of the items, a JSON array, that are transfers. It shows amounts,
 -- so lease_reader may not call it. `state` is what the record must say: only the bank has the receipt of a payment, so that is
 -- `begun`. An unknown amount is 0. An item of a bundle has the bundle's grant. `is_spent`: no request may be repeated.
+-- The restore dismisses an item that `is_listed`, and requests it again. It requests none that `is_new`, so that one must stay listed.
 DROP FUNCTION IF EXISTS lease.transfer_amounts(text, json);
 CREATE FUNCTION lease.transfer_amounts(p_kind text, p_keys json)
 RETURNS TABLE (lease text, amount text, is_paid_elsewhere boolean, state text, currency text, payment int, seal text,
@@ -232,8 +233,8 @@ LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
               WHEN t.state IN ('sent', 'confirmed', 'undecided') THEN 'begun'
               WHEN t.state = 'new' THEN 'unsent' ELSE t.state END,
          t.currency, t.payment, l.payload ->> 'seal', t.key_number, t.state = 'new', t.state IN ('sent', 'confirmed', 'undecided'),
-         l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NOT NULL, t.upheld_payments, l.payload ->> 'amount',
-         (SELECT s.seal FROM lease.seals_of_transfer(k.key) s ORDER BY s.number DESC LIMIT 1)
+         l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NOT NULL AND t.state <> 'new', t.upheld_payments,
+         l.payload ->> 'amount', (SELECT s.seal FROM lease.seals_of_transfer(k.key) s ORDER BY s.number DESC LIMIT 1)
     FROM json_array_elements_text(p_keys) k (key)
     LEFT JOIN LATERAL (SELECT x.bundle FROM lease.bundled_item x WHERE x.lease = k.key AND x.kind = p_kind LIMIT 1) b ON true
    CROSS JOIN LATERAL (SELECT CASE WHEN b.bundle IS NULL THEN x ELSE json_populate_record(x, json_build_object(

@@ -57,6 +57,20 @@ def test_retry_of_the_listed_transfers__does_not_end_a_cancel(lane):
     assert attempt(lane, "release")["transfer"]["stopped"]
 
 
+def test_restore__leaves_listed_what_an_earlier_installation_may_have_paid(lane):
+    def is_dismissed_by_a_restore():
+        return lane.value("SELECT is_listed FROM lease.transfer_amounts(%s, %s)", [KIND, json.dumps([NAME])])
+
+    lane.query("UPDATE lease.identity SET installed_at = %s", [moment(3600)])
+    forward(lane)
+    operate(lane, "cancel")
+    assert lane.value("SELECT state FROM lease.transfers") == "undecided"
+    assert not is_dismissed_by_a_restore()
+    operate(lane, "retry")
+    attempt(lane, "fail", {"state": "undecided", "amount": "70", "payment": 1}, code="undecided")
+    assert is_dismissed_by_a_restore()
+
+
 def test_payment__is_undone_by_no_cancel_and_by_no_sender_on_a_restored_database(lane):
     forward(lane)
     attempt(lane, "release", {"state": "confirmed", "amount": "60", "payment": 2})

@@ -61,8 +61,9 @@ def test_one_history(check):
         ("adopted", "java on mariadb", 5),
         ("older-backup", "python on mariadb", 0),
         ("merged", "python on postgresql", 0),
+        ("adopted-and-restored", "python on postgresql", 40),
     ],
-    ids=["restored", "adopted", "older-backup", "merged"],
+    ids=["restored", "adopted", "older-backup", "merged", "adopted-and-restored"],
 )
 def test_sample(check, seeded, name, stack, more_payees):
     check(history_events.known_month(name, seeded, more_payees), stack)
