@@ -23,3 +23,13 @@ def test_resume__repeats_only_what_has_not_passed(tmp_path, fault, ran):
     assert (has_passed, resumed) == (True, "b" if "c" in ran else "b c")
     assert [line.split()[:2] for line in summary.splitlines()[-3:]] == [[suite, "passed"] for suite in "abc"]
     assert run("true")[:2] == (True, "a b c")
+
+
+def test_summary__keeps_long_names_apart_and_marks_the_interrupted_suite(tmp_path):
+    script = '[ "$0" = slow:clients/histories ] || { kill -INT $PPID; exec sleep 10; }'
+    words = [tmp_path / "record", "slow:clients/histories", "b", "c", "--", "sh", "-c", script, "{}"]
+    # A job in the background inherits an ignored SIGINT.
+    command = ["env", "--default-signal=INT", sys.executable, SUITES, *words]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    summary = [line.split()[:2] for line in done.stdout.splitlines()[-3:]]
+    assert summary == [["slow:clients/histories", "passed"], ["b", "stopped"], ["c", "not"]]

@@ -41,12 +41,14 @@ def main(arguments: list[str]) -> int:
             path.write_text(json.dumps(results), encoding="utf-8")
             if result.outcome != "passed":
                 print(f"running the suite {suite}", flush=True)
+                results[suite] = Result("stopped")  # An interruption leaves this result.
                 results[suite] = run([suite if word == "{}" else word for word in command])
         path.write_text(json.dumps(results), encoding="utf-8")
     except KeyboardInterrupt:
-        print("interrupted; --resume goes on with the suites that have not passed")
+        print("interrupted; add --resume to the same command to go on with the suites that have not passed")
+    width = max(map(len, results))
     for suite, (outcome, seconds, commit) in results.items():
-        print(f"{suite:<10}{outcome:<9}{seconds // 60:>4} min {seconds % 60:02} s  {commit}")
+        print(f"{suite:<{width}}  {outcome:<9}{seconds // 60:>4} min {seconds % 60:02} s  {commit}")
     return 0 if all(result.outcome == "passed" for result in results.values()) else 1
 
 

@@ -145,7 +145,7 @@ def checks(files: list[str], released: set[str]) -> Iterator[Step]:
             extra += SHALLOW if name in released else ()
             yield "clang-tidy", [*CLANG_TIDY, f"--header-filter={new_headers}", *extra, name]
     if python := written_in("python", files):
-        yield "ruff check", [python_tool("ruff"), "check", RUFF_CONFIG, *python]
+        yield "ruff check", [python_tool("ruff"), "check", RUFF_CONFIG, "--quiet", *python]
         yield "ruff format", [python_tool("ruff"), "format", RUFF_CONFIG, "--diff", *python]
         # Older modules and the client libraries are untyped.
         imports = ["--ignore-missing-imports", "--follow-imports=silent", "--allow-untyped-calls"]
@@ -168,7 +168,7 @@ def formatters(files: list[str]) -> Iterator[Step]:
     if c := written_in("c", files):
         yield "clang-format", [*CLANG_FORMAT, "-i", *c]
     if python := written_in("python", files):
-        yield "ruff check", [python_tool("ruff"), "check", RUFF_CONFIG, "--select=I", "--fix", *python]
+        yield "ruff check", [python_tool("ruff"), "check", RUFF_CONFIG, "--fix-only", *python]
         yield "ruff format", [python_tool("ruff"), "format", RUFF_CONFIG, *python]
 
 
@@ -226,6 +226,8 @@ def main() -> int:
         is_clean = all(list(pool.map(lambda step: passes_or_passed(step, c_inputs), steps)))
     tools = ", ".join(dict(steps)) or "no linter applies"
     print(f"lint: {'clean' if is_clean else 'FAILED'} ({len(files)} files; {tools})")
+    if not is_clean:
+        print("`./dev format FILE` mends the layout of C and Python, and what ruff marks with [*]")
     return 0 if is_clean else 1
 
 

@@ -57,7 +57,7 @@ def test_released_file__is_checked_again_after_a_change_to_its_headers(tmp_path,
 
 def test_format_fixes_layout(tmp_path):
     (tmp_path / "tests").mkdir()
-    (tmp_path / "tests/layout.py").write_text("print( 1 )\n")
+    (tmp_path / "tests/layout.py").write_text("import os\nprint( 1 )\n")
     (tmp_path / "layout.c").write_text(FAULTY["layout.c"][0])
     codes = [run_lint(tmp_path, verb, "layout.c", "tests/layout.py").returncode for verb in ("lint", "format", "lint")]
     assert codes == [1, 0, 0]
