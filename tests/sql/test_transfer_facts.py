@@ -71,6 +71,21 @@ def test_restore__leaves_listed_what_an_earlier_installation_may_have_paid(lane)
     assert is_dismissed_by_a_restore()
 
 
+@pytest.mark.parametrize("item", ["none", "present", "of an earlier release"])
+def test_adopted_difference__reaches_the_sender_and_makes_no_sent_transfer_new(lane, item):
+    if item != "none":
+        forward(lane)
+        attempt(lane, "finish", {"state": "sent", "amount": "70", "payment": 1})
+    if item == "of an earlier release":
+        lane.query("DELETE FROM lease.transfer_payment")
+    lane.query("SELECT lease.adopt_differences(%s, %s)", [json.dumps([KIND]), json.dumps([NAME])])
+    if item != "none":
+        assert restored(lane)[0] == "begun"
+    if item != "of an earlier release":
+        forward(lane)
+        assert attempt(lane, "release")["transfer"]["booked"] == "unknown"
+
+
 def test_payment__is_undone_by_no_cancel_and_by_no_sender_on_a_restored_database(lane):
     forward(lane)
     attempt(lane, "release", {"state": "confirmed", "amount": "60", "payment": 2})

@@ -76,7 +76,8 @@ $$;
 
 -- Notes that an operator of the other installation may have booked a difference for these transfers. Both arguments are JSON
 -- arrays. The application's record does not name a transfer's kind, so each kind of its outbox gets the note.
--- Locks: the transfers' rows. They have no items yet, because the outbox is suspended until the adoption.
+-- An item of an earlier release may have no row, and gets none here, because the state `new` would say that it was never sent.
+-- Locks: the transfers' rows.
 CREATE OR REPLACE FUNCTION lease.adopt_differences(p_kinds json, p_transfers json) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
@@ -85,6 +86,8 @@ BEGIN
   SELECT k.kind, name, 'new', 1, false, 'unknown'
     FROM lease.kind k, json_array_elements_text(p_transfers) name
    WHERE k.kind IN (SELECT json_array_elements_text(p_kinds))
+     AND (NOT EXISTS (SELECT FROM lease.lease l WHERE l.lease = name AND l.kind = k.kind)
+          OR EXISTS (SELECT FROM lease.transfer_payment p WHERE p.lease = name AND p.kind = k.kind))
   ON CONFLICT ON CONSTRAINT transfer_payment_pkey DO UPDATE SET booked = coalesce(t.booked, 'unknown');
 END
 $$;
