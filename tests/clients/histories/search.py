@@ -210,8 +210,9 @@ class Search:
         states = self.operator.read_states()
         self.left_dropped |= {key for key, state in states.items() if state == "dropped"}
         # As the manual warns, the retry of a dropped transfer is lost until a worker has enqueued the transfer again.
-        enqueued = {name.removeprefix(f"{RUN}/") for name in self.deployment.app.keys()}
-        self.left_dropped |= {key for key, state in states.items() if state == "waiting" and key not in enqueued}
+        # A worker of release 0.7.0 does not do that, and fails the item.
+        retried = {key for key, state in states.items() if state in ("waiting", "failed")}
+        self.left_dropped |= retried - {name.removeprefix(f"{RUN}/") for name in self.deployment.app.keys()}
         self.deployment.install_anew()
         for account in self.accounts.values():
             account.stops = {ADOPTED_STOP if stop in COMMAND_STOPS else stop for stop in account.stops}
