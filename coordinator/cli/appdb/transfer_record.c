@@ -181,12 +181,14 @@ bool transfer_record_resolve(struct app_db *db, const char *reference, const str
     return is_ok;
 }
 
-bool transfer_record_end_dispute(struct app_db *db, const char *reference, bool is_returned, const char *who,
+bool transfer_record_end_dispute(struct app_db *db, const char *reference, const char *amount, const char *who,
                                  struct error *error) {
     struct buf run = BUF_INIT;
+    bool is_returned = amount == NULL;
     const char *payee = NULL, *name = is_returned ? "appdb/transfer_dispute_returned" : "appdb/transfer_dispute_sent";
     bool is_ok = split(reference, &run, &payee, error) &&
-                 app_job_query(db, cli_query(name), (const char *const[]){buf_text(&run), payee, who}, 3, NULL, error);
+                 app_job_query(db, cli_query(name), (const char *const[]){buf_text(&run), payee, who, amount},
+                               is_returned ? 3 : 4, NULL, error);
     buf_release(&run);
     return is_ok;
 }

@@ -38,8 +38,8 @@ struct transfer_answer {
 bool transfer_record_resolve(struct app_db *db, const char *reference, const struct transfer_record *record,
                              const struct transfer_answer *answer, struct error *error) MUST_USE;
 
-/* Stores whether the bank has returned the last payment, if the transfer is disputed. */
-bool transfer_record_end_dispute(struct app_db *db, const char *reference, bool is_returned, const char *who,
+/* If the transfer is disputed, stores that the payee has kept the amount. NULL says that the bank has returned it. */
+bool transfer_record_end_dispute(struct app_db *db, const char *reference, const char *amount, const char *who,
                                  struct error *error) MUST_USE;
 
 /* Records what is due as paid, unless the record has changed since it was read. `currency` may be empty. */

@@ -109,17 +109,25 @@ static bool item_is(const struct verdict *verdict, const char *state) {
     return strcmp(buf_text(&verdict->item_state), state) == 0;
 }
 
-/* Stores --sent or --not-sent. A restore gives the amount 0 to a transfer whose amount is unknown. */
+/* A restore gives the amount 0 to a transfer whose amount is unknown. */
+static bool lacks_amount(const struct verdict *verdict) {
+    return strcmp(buf_text(&verdict->record.amount), "0") == 0;
+}
+
+static enum cli_exit fail_without_amount(struct cli *cli, const struct verdict *verdict) {
+    return cli_fail(cli, CLI_NO, "add the amount on the bank's statement as --amount",
+                    "a restore has lost the amount of %s", verdict->reference);
+}
+
+/* Stores --sent or --not-sent. */
 static enum cli_exit store_answer(struct cli *cli, struct verdict *verdict) {
     struct transfer_record *record = &verdict->record;
-    bool lacks_amount = strcmp(buf_text(&record->amount), "0") == 0;
     bool is_by_hand = strcmp(buf_text(&record->verdict), "paid_elsewhere") == 0;
     if (is_by_hand && !is(verdict, "sent"))
         return cli_fail(cli, CLI_NO, "give --sent, and what was paid as --amount", "%s was paid by other means",
                         verdict->reference);
-    if (is(verdict, "sent") && lacks_amount && verdict->amount == NULL)
-        return cli_fail(cli, CLI_NO, "add the amount on the bank's statement as --amount",
-                        "a restore has lost the amount of %s", verdict->reference);
+    if (is(verdict, "sent") && lacks_amount(verdict) && verdict->amount == NULL)
+        return fail_without_amount(cli, verdict);
     const struct transfer_answer answer = {.state = verdict->type->to,
                                            .verdict = is_by_hand ? "paid_elsewhere" : verdict->type->name,
                                            .amount =
@@ -289,8 +297,12 @@ static enum cli_exit end_dispute(struct cli *cli, struct verdict *verdict) {
             cli, CLI_NO, "do not pay it yet: 'leasectl stuck --problem transfer_undecided' has the commands",
             "payment %ld of %s was sent, and the notice of its return has another id", noticed, verdict->reference);
     }
+    const char *amount = lacks_amount(verdict) ? verdict->amount : buf_text(&verdict->record.amount);
+    if (!is_returned && amount == NULL)
+        return fail_without_amount(cli, verdict);
     if ((!is_returned && !transfer_record_uphold(verdict->db, verdict->reference, noticed, &error)) ||
-        !transfer_record_end_dispute(verdict->db, verdict->reference, is_returned, buf_text(&verdict->who), &error) ||
+        !transfer_record_end_dispute(verdict->db, verdict->reference, is_returned ? NULL : amount,
+                                     buf_text(&verdict->who), &error) ||
         !transfer_record_read(verdict->db, verdict->reference, &verdict->record, &error))
         return fail_in_record(cli, &error);
     if (verdict->receipt != NULL)

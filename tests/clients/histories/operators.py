@@ -86,7 +86,8 @@ class Operator:
             return
         del self.listed[account.key]
         if "--returned" in str(problem["choices"]):
-            self.follow(problem, "--sent" if account.standing else "--returned")
+            if "--amount" in self.follow(problem, "--sent" if account.standing else "--returned").err:
+                self.follow(problem, "--sent", "--amount", account.standing.amount)
         elif payment := self._payment_in_question(account):
             receipt = ["--receipt", payment.receipt]
             if "--amount" in self.follow(problem, "--sent", *receipt).err:

@@ -62,8 +62,18 @@ def test_one_history(check):
         ("older-backup", "python on mariadb", 0),
         ("merged", "python on postgresql", 0),
         ("adopted-and-restored", "python on postgresql", 40),
+        ("restored-and-adopted", "java on postgresql", 0),
+        ("upgraded-and-restored", "python on mysql", 0),
     ],
-    ids=["restored", "adopted", "older-backup", "merged", "adopted-and-restored"],
+    ids=[
+        "restored",
+        "adopted",
+        "older-backup",
+        "merged",
+        "adopted-and-restored",
+        "restored-and-adopted",
+        "upgraded-and-restored",
+    ],
 )
 def test_sample(check, seeded, name, stack, more_payees):
     check(history_events.known_month(name, seeded, more_payees), stack)

@@ -98,6 +98,17 @@ def test_receipt_of_a_disputed_payment__is_not_dropped_silently(month):
     month.await_counts(sent=1)
 
 
+@pytest.mark.default_for("postgresql-django")
+def test_disputed_payment_whose_amount_a_restore_has_lost__is_booked_with_the_amount_on_the_statement(month):
+    pay(month, {"kept": 2}, "yes")
+    dispute(month, "kept")
+    month.app.query("UPDATE leasehold_transfer SET amount = '0' WHERE run = %s", month.run)
+    assert "--amount" in resolve(month, "kept", "--sent").check(NO).err
+    resolve(month, "kept", "--sent", "--amount", "3").check(YES)
+    month.await_counts(differs=1)
+    assert unpaid(month)["kept"] == ("differs", "3 was sent, and 2 is due")
+
+
 def test_held_payees__brake_nobody_and_are_paid_when_they_are_cleared(month):
     month.ctl("kind", "set", month.kind, "--brake-after", "3").check(YES)
     held = [f"a{number}" for number in range(8)]

@@ -9,6 +9,8 @@ RULES = rows("transfers", 7)
 PAYLOAD = {"amount": "70", "seal": "0" * 64}
 REMEMBER = """UPDATE lease.transfer_payment SET is_stopped = %s, is_reopened = %s, retried_after = %s, booked = %s
                WHERE kind = %s AND lease = %s"""
+REMEMBER_PAYMENT = """UPDATE lease.transfer_payment SET state = 'begun', payment = %s, amount = %s
+                       WHERE kind = %s AND lease = %s"""
 ENDINGS = """SELECT DISTINCT ON (j.subject) j.subject,
                     concat_ws(' ', CASE j.state WHEN 'ready' THEN 'later' ELSE j.state END,
                               CASE WHEN p.is_disputed THEN 'disputed' ELSE (l.health).code END)
@@ -69,6 +71,8 @@ def test_each_rule(month):
         facts = transfer_rules.remembered_of(rule[0])
         values = ["stopped" in facts, "reopened" in facts, facts.get("retried_after"), facts.get("booked")]
         query(REMEMBER, [*values, month.kind, reference])
+        if "payment" in facts:
+            query(REMEMBER_PAYMENT, [facts["payment"], facts.get("amount"), month.kind, reference])
     month.app.forwarding.kill()  # or a held one would be requested again
     month.payer.work(month.kind, "payee", True)
     eventually(lambda: len(query(ENDINGS, [month.kind])) == len(RULES), 90, "each has had an attempt", every=0.2)

@@ -23,6 +23,8 @@ def remembered_of(record):
         "stopped": {"stopped": True},
         "booked": {"booked": "10"},
         "unknown": {"booked": "unknown"},
+        "copied": {"payment": 2, "amount": "60"},
+        "uncopied": {"payment": 2},
     }
     return next((facts[word] for word in record.split() if word in facts), {})
 
@@ -41,6 +43,7 @@ def store_record(query, prefix, run, payee, record, fence=1):
         )
 
     payment, now = choose(1, second=2, upheld=2), int(time.time())
+    sequel = choose(resent="begun", repaid="confirmed", doubted="disputed")
     insert(
         "transfer",
         state=state,
@@ -55,12 +58,12 @@ def store_record(query, prefix, run, payee, record, fence=1):
         payment=payment,
         keyed_at=choose(young=now - 60, old=now - KEYS_LAST_S // 2 - 60, future=now + 3600),
         verdict=choose(elsewhere="paid_elsewhere", upheld="paid_elsewhere"),
-        noticed=choose(0, second=1, noticed=1, certain=1, resent=1),
+        noticed=int(bool(sequel)) or choose(0, second=1, noticed=1, certain=1),
     )
     if payment == 2:
         insert("return", payment=1, receipt="r-returned", reason="", sequel=choose(upheld="sent"))
-    if choose(noticed=True, certain=True, resent=True):
-        noticed_by, sequel = choose(certain="ann", resent="ann"), choose(resent="begun")
+    if sequel or choose(noticed=True, certain=True):
+        noticed_by = "ann" if sequel else choose(certain="ann")
         insert("return", payment=payment, receipt="r-notice", reason="closed", noticed_by=noticed_by, sequel=sequel)
 
 

@@ -218,13 +218,19 @@ def _row_after_return(paid: TransferRow, facts: TransferFacts) -> TransferRow:
 
 def _catch_up_with(coordinator: CoordinatorRecord, row: TransferRow) -> TransferRow:
     """After a restore, only the coordinator may have the amount and the key of the payment that follows a return."""
+    may_have_left = row.state in (State.BEGUN, State.CONFIRMED)
     if coordinator.payment == row.payment:
-        fallback_amount = "0" if row.state is State.BEGUN else row.amount
-        return row._replace(amount=coordinator.amount or fallback_amount, key_number=coordinator.key_number)
-    if row.state is State.BEGUN:
-        # A new installation does not know when the payment began, so a lookup that finds nothing is no proof.
-        return row._replace(sends=SENDS_MAX)
-    return row
+        row = row._replace(key_number=coordinator.key_number)
+        if coordinator.amount:
+            return row._replace(amount=coordinator.amount)
+        return _forget_amount(row) if may_have_left or row.state is State.DISPUTED else row
+    is_new_installation = (coordinator.payment or 1) < row.payment
+    return _forget_amount(row) if may_have_left and is_new_installation else row
+
+
+def _forget_amount(row: TransferRow) -> TransferRow:
+    """What is due may not be what was paid, since the restore may have undone a redo. So a person gives the amount."""
+    return row._replace(amount="0", state=State.BEGUN if row.state is State.CONFIRMED else row.state)
 
 
 # ---- differences after a redo ----

@@ -39,7 +39,9 @@ class TransfersTest {
             "used", Wire.object().put("reopened", true).put("retried_after", 0),
             "stopped", Wire.object().put("stopped", true),
             "booked", Wire.object().put("booked", "10"),
-            "unknown", Wire.object().put("booked", "unknown"));
+            "unknown", Wire.object().put("booked", "unknown"),
+            "copied", Wire.object().put("payment", 2).put("amount", "60"),
+            "uncopied", Wire.object().put("payment", 2));
 
     @TestFactory
     Stream<DynamicTest> transfers() {
@@ -272,7 +274,9 @@ class TransfersTest {
         BiFunction<Map<String, Object>, Object, Object> choose = (values, otherwise) -> words.stream().skip(1)
                 .filter(values::containsKey).findFirst().map(values::get).orElse(otherwise);
         long now = Instant.now().getEpochSecond();
-        boolean isNoticed = words.contains("noticed") || words.contains("certain") || words.contains("resent");
+        Object sequel = choose.apply(Map.of("resent", "begun", "repaid", "confirmed", "doubted", "disputed"), null);
+        boolean isCertain = words.contains("certain") || sequel != null;
+        boolean isNoticed = words.contains("noticed") || isCertain;
         int payment = words.contains("second") || words.contains("upheld") ? 2 : 1;
         payroll.query("INSERT INTO leasehold_transfer (run, payee, state, amount, sends, detail, fence, "
                 + "key_number, failures, receipt, payment, keyed_at, verdict, noticed) "
@@ -291,9 +295,7 @@ class TransfersTest {
             payroll.query(notice, Payroll.RUN, 1, "r-returned", null, choose.apply(Map.of("upheld", "sent"), null));
         }
         if (isNoticed) {
-            payroll.query(notice, Payroll.RUN, payment, "r-notice",
-                    choose.apply(Map.of("certain", "ann", "resent", "ann"), null),
-                    choose.apply(Map.of("resent", "begun"), null));
+            payroll.query(notice, Payroll.RUN, payment, "r-notice", isCertain ? "ann" : null, sequel);
         }
     }
 }

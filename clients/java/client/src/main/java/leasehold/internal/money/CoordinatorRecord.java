@@ -36,17 +36,21 @@ record CoordinatorRecord(JsonNode fields) {
 
     /** After a restore, the record catches up with a payment of which only the coordinator has the amount and key. */
     TransferRow restoreInto(TransferRow row) {
-        boolean hasBegun = row.state() == TransferState.BEGUN;
+        boolean mayHaveLeft = row.state() == TransferState.BEGUN || row.state() == TransferState.CONFIRMED;
         if (fields.path("payment").asInt() == row.payment()) {
-            String amountIfUnknown = hasBegun ? "0" : row.amount();
-            String amount = fields.path("amount").asText(amountIfUnknown);
-            return row.withAmount(amount, row.currency()).withUnusedKey(fields.path("key_number").asInt());
+            TransferRow keyed = row.withUnusedKey(fields.path("key_number").asInt());
+            if (fields.hasNonNull("amount")) {
+                return keyed.withAmount(fields.path("amount").asText(), row.currency());
+            }
+            return mayHaveLeft || row.state() == TransferState.DISPUTED ? forgetAmount(keyed) : keyed;
         }
-        if (hasBegun) {
-            // A new installation does not know when the payment began, so a lookup that finds nothing is no proof.
-            // Using up the sends forbids a repeat.
-            return row.withSends(TransferDecision.SENDS_MAX);
-        }
-        return row;
+        boolean isNewInstallation = fields.path("payment").asInt() < row.payment();
+        return mayHaveLeft && isNewInstallation ? forgetAmount(row) : row;
+    }
+
+    /** What is due may not be what was paid, since the restore may have undone a redo. So a person gives the amount. */
+    private static TransferRow forgetAmount(TransferRow row) {
+        TransferRow unknown = row.withAmount("0", row.currency());
+        return row.state() == TransferState.CONFIRMED ? unknown.withState(TransferState.BEGUN) : unknown;
     }
 }
