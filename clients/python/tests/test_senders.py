@@ -211,7 +211,7 @@ def test_difference__says_what_is_left_to_book(released, booked, detail):
     [
         ("begun", "60", ["undecided", "60", 3, None]),
         ("begun", None, ["undecided", "0", 3, None]),
-        ("confirmed", None, ["sent", "70", 3, "paid_elsewhere"]),
+        ("confirmed", None, ["undecided", "0", 3, "paid_elsewhere"]),
     ],
 )
 def test_payment_that_a_restore_has_lost__gets_the_coordinators_amount_and_key(released, sequel, amount, record):

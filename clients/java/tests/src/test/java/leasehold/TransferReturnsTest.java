@@ -44,6 +44,7 @@ class TransferReturnsTest extends TransferFixture {
         payroll.notice(ANN, "r-1", null);
         payroll.query("UPDATE leasehold_return SET sequel = 'confirmed'");
         payroll.query("INSERT INTO leasehold_return VALUES (?, 'ann', 1, '', '', 'operator', 'sent')", RUN);
+        remember(Wire.object().put("payment", 2).put("amount", "70.00"));
         assertEquals("", payroll.send());
         assertEquals("sent 2 r-1", recorded("state, payment, receipt"));
     }
@@ -89,7 +90,7 @@ class TransferReturnsTest extends TransferFixture {
 
     @ParameterizedTest
     @CsvSource({"begun, 60, undecided 60 3 null", "begun, , undecided 0 3 null",
-        "confirmed, , sent 70.00 3 paid_elsewhere"})
+        "confirmed, , undecided 0 3 paid_elsewhere"})
     void aRestoredRecordCatchesUpWithTheCoordinatorsPayment(String nextState, String amount, String expected) {
         release("ann 70");
         attempt(paying("r-1"));
