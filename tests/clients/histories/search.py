@@ -213,17 +213,22 @@ class Search:
         # A worker of release 0.7.0 does not do that, and fails the item.
         retried = {key for key, state in states.items() if state in ("waiting", "failed")}
         self.left_dropped |= retried - {name.removeprefix(f"{RUN}/") for name in self.deployment.app.keys()}
+        released = {key for (key,) in self.deployment.app.query("SELECT payee FROM leasehold_due")}
         self.deployment.install_anew()
         for account in self.accounts.values():
             account.stops = {ADOPTED_STOP if stop in COMMAND_STOPS else stop for stop in account.stops}
             if states.get(account.key) == "undecided" and not account.was_requested:
                 account.stops.discard(ADOPTED_STOP)  # Its attempt may have left no trace, as the manual warns.
+            if account.key not in released:
+                account.stops.discard(ADOPTED_STOP)  # A restore has undone its release, of which the manual warns too.
 
     def upgrade(self):
         """Release 0.7.0 has forgotten a cancel if a redo or a restore has enqueued the transfer again."""
         for key, state in self.operator.read_states().items():
             if state != "dropped":
                 self.accounts[key].stops -= {"a cancel", ADOPTED_STOP}
+        self.operator.look()
+        self._check_books()
         self.deployment.upgrade()
         for payee in self.payees:
             payee.is_excused = any(account.broken_rules for account in payee.accounts.values())
