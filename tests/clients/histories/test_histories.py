@@ -16,6 +16,16 @@ pytestmark = [pytest.mark.early, pytest.mark.timeout(5400)]
 STACKS = ["python on postgresql", "java on mysql", "python on mysql", "java on postgresql"]
 EXAMPLE = "python on postgresql: plain release backup cancel restore work"
 SHORT_ENOUGH = 3
+SAMPLES = [
+    ("restored", "python on postgresql", 5),
+    ("adopted", "java on mariadb", 5),
+    ("older-backup", "python on mariadb", 0),
+    ("merged", "python on postgresql", 0),
+    ("adopted-and-restored", "python on postgresql", 40),
+    ("restored-and-adopted", "java on postgresql", 0),
+    ("upgraded-and-restored", "python on mysql", 0),
+    ("purged-and-restored", "java on postgresql", 0),
+]
 
 
 @pytest.fixture
@@ -54,27 +64,7 @@ def test_one_history(check):
 
 
 @pytest.mark.default_for("restored", "adopted", "older-backup")
-@pytest.mark.parametrize(
-    ("name", "stack", "more_payees"),
-    [
-        ("restored", "python on postgresql", 5),
-        ("adopted", "java on mariadb", 5),
-        ("older-backup", "python on mariadb", 0),
-        ("merged", "python on postgresql", 0),
-        ("adopted-and-restored", "python on postgresql", 40),
-        ("restored-and-adopted", "java on postgresql", 0),
-        ("upgraded-and-restored", "python on mysql", 0),
-    ],
-    ids=[
-        "restored",
-        "adopted",
-        "older-backup",
-        "merged",
-        "adopted-and-restored",
-        "restored-and-adopted",
-        "upgraded-and-restored",
-    ],
-)
+@pytest.mark.parametrize(("name", "stack", "more_payees"), SAMPLES, ids=[name for name, *_ in SAMPLES])
 def test_sample(check, seeded, name, stack, more_payees):
     check(history_events.known_month(name, seeded, more_payees), stack)
 

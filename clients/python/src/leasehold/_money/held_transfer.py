@@ -152,5 +152,7 @@ class HeldTransfer:
             source = Owed(first=Decimal(transfers.read_first_due(key) or 0), now=Decimal(other.due or 0))
             target = Owed(first=Decimal(transfers.read_first_due(self.key) or 0), now=Decimal(due or 0))
             if may_have_moved(paid, source, target):
-                return names.describe_amount(other.row.amount, other.row.currency)
+                other_currency = names.currency_after(key, names.payee_of(self.key, currency))
+                amount = names.describe_amount(other.row.amount, other_currency)
+                return amount if other.row.state in PAID else messages.AMOUNT_PERHAPS(amount)
         return None

@@ -35,6 +35,11 @@ def payee_of(key: str, currency: str | None) -> str:
     return key.removesuffix(f"/{currency}") if currency else key
 
 
+def currency_after(key: str, payee: str) -> str | None:
+    """Returns the currency of one of the payee's keys. A record that leasectl has written may lack it."""
+    return None if key == payee else key.removeprefix(f"{payee}/")
+
+
 def keys_in_other_currencies(key: str, currency: str | None, note: ReleaseNote) -> list[str]:
     """Returns the payee's keys in the other currencies that a redone period has had."""
     if not note.redone:

@@ -294,6 +294,17 @@ class TransferRecordsTest extends TransferFixture {
     }
 
     @Test
+    void aDifferenceSaysIfThePaymentInTheOtherCurrencyIsUncertain() {
+        release("ann 70", "per", "currency");
+        payroll.query("INSERT INTO leasehold_transfer (run, payee, state, amount, fence, key_number, sends, failures) "
+                + "VALUES (?, 'ann/KRW', 'begun', '70', 0, 0, 25, 0)", RUN);
+        payroll.startOver();
+        release("ann 5 currency=USD", "per", "currency");
+        payroll.send();
+        assertContains("perhaps 70 KRW was sent, and 5.00 USD is due", recorded("detail"));
+    }
+
+    @Test
     void anOpenPaymentIsNotRepeatedIfThePayeeWasPaidInAnotherCurrency() {
         release("ann 70", "per", "currency");
         payroll.send();

@@ -217,7 +217,9 @@ public final class TransferAttempt {
             var source = new Owed(readFirstDue(connection, otherKey), other.dueOrZero());
             var target = new Owed(readFirstDue(connection, key), own.dueOrZero());
             if (Owed.mayHaveMoved(new BigDecimal(other.row().amount()), source, target)) {
-                return other.row().describeAmount();
+                String otherCurrency = TransferNames.currencyAfter(otherKey, TransferNames.payeeOf(key, currency));
+                String amount = other.row().withAmount(other.row().amount(), otherCurrency).describeAmount();
+                return other.row().state().bank == TransferState.Bank.YES ? amount : Messages.AMOUNT_PERHAPS.of(amount);
             }
         }
         return null;

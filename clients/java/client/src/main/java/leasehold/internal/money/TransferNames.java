@@ -57,6 +57,11 @@ public final class TransferNames {
         return currency != null && key.endsWith("/" + currency) ? key.substring(0, key.lastIndexOf('/')) : key;
     }
 
+    /** Returns the currency of one of the payee's keys, or null. A record that leasectl has written may lack it. */
+    static String currencyAfter(String key, String payee) {
+        return key.equals(payee) ? null : key.substring(payee.length() + 1);
+    }
+
     /** Returns the payee's keys in the other currencies that a redone period has had. */
     static List<String> keysInOtherCurrencies(String key, String currency, ReleaseNote note) {
         if (!note.isRedone()) {
