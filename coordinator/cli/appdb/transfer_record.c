@@ -374,7 +374,8 @@ bool transfer_record_doubt_all(struct app_db *db, int64_t since_us, struct error
                                   "a restore has lost its record, and it may have been sent or stopped longer ago than "
                                   "this installation remembers",
                                   LOG_N(since_us / 1000000)};
-    return add_records(db, "positive", error) &&
+    return app_job_query(db, cli_query("appdb/transfer_take_due"), NULL, 0, NULL, error) &&
+           add_records(db, "positive", error) &&
            query_any_age(db, "appdb/transfer_doubt_recorded", values, 3, 2, NULL, error);
 }
 
@@ -383,6 +384,7 @@ bool transfer_record_keep_stops(struct app_db *db, struct error *error) {
         app_db_dialect(db) == APP_MYSQL ? "appdb/transfer_keep_stops_mysql" : "appdb/transfer_keep_stops";
     const char *detail = "it may have been stopped before Leasehold was installed anew", *sends = TRANSFER_SENDS_MAX;
     bool is_ok = add_records(db, "negative too", error) &&
+                 app_job_query(db, cli_query("appdb/transfer_add_unowed"), NULL, 0, NULL, error) &&
                  app_job_query(db, cli_query(stops), &detail, 1, NULL, error) &&
                  app_job_query(db, cli_query("appdb/transfer_keep_refusals"), &sends, 1, NULL, error);
     return is_ok || strcmp(error->code, "42P01") == 0; /* The application sends no transfers. */
