@@ -250,17 +250,18 @@ def test_record_that_leasectl_has_written__is_booked_in_the_sealed_currency(payr
     assert booked == [("ann", "KRW")]
 
 
-def test_payment_in_another_currency_that_is_uncertain__is_not_called_sent(payroll):
+@pytest.mark.parametrize(("amount", "text"), [("70", "70"), ("0", "some")])
+def test_payment_in_another_currency_that_is_uncertain__is_not_called_sent(payroll, amount, text):
     payroll.seal("ann 70", currency="currency")
     payroll.release()
     payroll.send(hold=lambda *_: "unverified")
-    payroll.query("UPDATE leasehold_test_transfer SET state = 'begun', fence = 0, currency = NULL")
+    payroll.query("UPDATE leasehold_test_transfer SET state = 'begun', fence = 0, currency = NULL, amount = %s", amount)
     payroll.start_over()
     payroll.seal("ann 5 currency=USD", currency="currency")
     payroll.release()
     payroll.send()
     of_dollars = "SELECT detail FROM leasehold_test_transfer WHERE payee = 'ann/USD'"
-    assert payroll.query(of_dollars) == [["perhaps 70 KRW was sent, and 5 USD is due"]]
+    assert payroll.query(of_dollars) == [[f"perhaps {text} KRW was sent, and 5 USD is due"]]
 
 
 def test_payee_who_was_paid_in_another_currency__is_not_paid_even_after_a_restore(released):

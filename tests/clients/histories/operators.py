@@ -10,7 +10,7 @@ RUN = "settlement/pay/2026-06"
 PREFIX = f"transfers/{RUN}/"
 COMMAND_STOPS = {"a cancel", "a dismissal"}
 ADOPTED_STOP = "a stop before the adoption"  # A new installation leaves it to a person, whose verdict also ends it.
-DIFFERENCE = re.compile(r"(?P<sent>-?\d+)(?P<other_currency> [A-Z]+)? was sent, and (?P<due>-?\d+)")
+DIFFERENCE = re.compile(r"(?P<sent>-?\d+|some)(?P<other_currency> [A-Z]+)? was sent, and (?P<due>-?\d+)")
 
 
 def in_parallel(act, things):

@@ -169,6 +169,7 @@ CURRENCY_UNUSABLE = Message(None, "has the unusable currency {0} for the payee '
 CURRENCIES_MANY = Message(None, "has more than {0} currencies: check the seal's currency column")
 OTHER_AMOUNT_DUE = Message(None, "{0} was sent, and {1} is due")
 AMOUNT_PERHAPS = Message(None, "perhaps {0}")
+AMOUNT_UNKNOWN = Message(None, "some")
 DIFFERENCE_PARTLY_BOOKED = Message(None, "{0}. Your corrections must add up to {1}; {2} was dismissed as booked, so {3} is left to book")
 DIFFERENCE_PERHAPS_BOOKED = Message(None, "{0}. Your corrections must add up to {1}; look for any that you have booked before")
 TRANSFER_STOPPED = Message(None, "not sent, because an operator has stopped it; only a retry sends it")

@@ -14,7 +14,5 @@ class Owed(NamedTuple):
 
 def may_have_moved(paid: Decimal, source: Owed, target: Owed) -> bool:
     """Whether the unpaid `target` may include money that was `paid` for `source`."""
-    if paid == 0:  # A restore has lost the amount.
-        return source.now != 0
     were_owed_together = paid <= source.first and target.now <= target.first
     return paid > source.now and not were_owed_together

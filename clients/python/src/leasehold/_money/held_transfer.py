@@ -147,12 +147,14 @@ class HeldTransfer:
             if other.row is None or other.row.state not in PAID + PERHAPS_PAID:
                 continue
             paid = Decimal(other.row.amount)
+            other_currency = names.currency_after(key, names.payee_of(self.key, currency))
+            if paid == 0 and other.row.state in PERHAPS_PAID:  # A restore has lost the amount.
+                return messages.AMOUNT_PERHAPS(names.describe_amount(messages.AMOUNT_UNKNOWN(), other_currency))
             if paid == Decimal(other.due or 0):
                 continue
             source = Owed(first=Decimal(transfers.read_first_due(key) or 0), now=Decimal(other.due or 0))
             target = Owed(first=Decimal(transfers.read_first_due(self.key) or 0), now=Decimal(due or 0))
             if may_have_moved(paid, source, target):
-                other_currency = names.currency_after(key, names.payee_of(self.key, currency))
                 amount = names.describe_amount(other.row.amount, other_currency)
                 return amount if other.row.state in PAID else messages.AMOUNT_PERHAPS(amount)
         return None

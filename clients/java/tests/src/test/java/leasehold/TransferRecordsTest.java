@@ -293,15 +293,16 @@ class TransferRecordsTest extends TransferFixture {
         assertContains("70.00 was sent, and 5.00 USD is due", recorded("detail"));
     }
 
-    @Test
-    void aDifferenceSaysIfThePaymentInTheOtherCurrencyIsUncertain() {
+    @ParameterizedTest
+    @CsvSource({"70, 70", "0, some"})
+    void aDifferenceSaysIfThePaymentInTheOtherCurrencyIsUncertain(String amount, String text) {
         release("ann 70", "per", "currency");
         payroll.query("INSERT INTO leasehold_transfer (run, payee, state, amount, fence, key_number, sends, failures) "
-                + "VALUES (?, 'ann/KRW', 'begun', '70', 0, 0, 25, 0)", RUN);
+                + "VALUES (?, 'ann/KRW', 'begun', ?, 0, 0, 25, 0)", RUN, amount);
         payroll.startOver();
         release("ann 5 currency=USD", "per", "currency");
         payroll.send();
-        assertContains("perhaps 70 KRW was sent, and 5.00 USD is due", recorded("detail"));
+        assertContains("perhaps " + text + " KRW was sent, and 5.00 USD is due", recorded("detail"));
     }
 
     @Test

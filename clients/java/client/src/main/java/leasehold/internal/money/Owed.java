@@ -10,9 +10,6 @@ import java.math.BigDecimal;
 record Owed(BigDecimal first, BigDecimal now) {
     /** Tells whether a redo may have moved money that was paid for the source into the unpaid target. */
     static boolean mayHaveMoved(BigDecimal paid, Owed source, Owed target) {
-        if (paid.signum() == 0) { // A restore has lost the amount.
-            return source.now.signum() != 0;
-        }
         boolean wereOwedTogether = paid.compareTo(source.first) <= 0 && target.now.compareTo(target.first) <= 0;
         return paid.compareTo(source.now) > 0 && !wereOwedTogether;
     }

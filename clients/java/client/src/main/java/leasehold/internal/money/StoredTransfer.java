@@ -21,6 +21,11 @@ public record StoredTransfer(String due, TransferRow row, boolean hasNotices, bo
         return new BigDecimal(Objects.toString(due, "0"));
     }
 
+    /** Tells whether the bank may have paid an amount that a restore has lost. */
+    boolean hasLostAmount() {
+        return row != null && row.state().bank == Bank.MAYBE && new BigDecimal(row.amount()).signum() == 0;
+    }
+
     /** Tells whether the bank may have paid another amount than is due now. */
     boolean mayBePaidWrongly() {
         if (row == null || row.state().bank == Bank.NO) {

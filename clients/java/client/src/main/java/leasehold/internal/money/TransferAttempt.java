@@ -211,14 +211,18 @@ public final class TransferAttempt {
             throws SQLException {
         for (String otherKey : TransferNames.keysInOtherCurrencies(key, currency, releaseNote)) {
             StoredTransfer other = tables.read(connection, sealedPeriod.run(), seal, otherKey);
+            String otherCurrency = TransferNames.currencyAfter(otherKey, TransferNames.payeeOf(key, currency));
+            if (other.hasLostAmount()) {
+                String some = TransferNames.describeAmount(Messages.AMOUNT_UNKNOWN.of(), otherCurrency);
+                return Messages.AMOUNT_PERHAPS.of(some);
+            }
             if (!other.mayBePaidWrongly()) {
                 continue;
             }
             var source = new Owed(readFirstDue(connection, otherKey), other.dueOrZero());
             var target = new Owed(readFirstDue(connection, key), own.dueOrZero());
             if (Owed.mayHaveMoved(new BigDecimal(other.row().amount()), source, target)) {
-                String otherCurrency = TransferNames.currencyAfter(otherKey, TransferNames.payeeOf(key, currency));
-                String amount = other.row().withAmount(other.row().amount(), otherCurrency).describeAmount();
+                String amount = TransferNames.describeAmount(other.row().amount(), otherCurrency);
                 return other.row().state().bank == TransferState.Bank.YES ? amount : Messages.AMOUNT_PERHAPS.of(amount);
             }
         }

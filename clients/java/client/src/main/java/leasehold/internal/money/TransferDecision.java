@@ -307,7 +307,8 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
 
     private String describeAmounts(TransferRow row, String paid) {
         if (facts.paidInOtherCurrency() != null) {
-            return Messages.OTHER_AMOUNT_DUE.of(facts.paidInOtherCurrency(), row.describeAmount());
+            String due = TransferNames.describeAmount(row.amount(), row.currency());
+            return Messages.OTHER_AMOUNT_DUE.of(facts.paidInOtherCurrency(), due);
         }
         return Messages.OTHER_AMOUNT_DUE.of(paid, facts.due());
     }

@@ -62,6 +62,10 @@ public final class TransferNames {
         return key.equals(payee) ? null : key.substring(payee.length() + 1);
     }
 
+    static String describeAmount(String amount, String currency) {
+        return currency == null ? amount : amount + " " + currency;
+    }
+
     /** Returns the payee's keys in the other currencies that a redone period has had. */
     static List<String> keysInOtherCurrencies(String key, String currency, ReleaseNote note) {
         if (!note.isRedone()) {

@@ -112,8 +112,4 @@ public record TransferRow(TransferState state, String amount, long fence, int ke
                 .put("payment", payment).put("key_number", keyNumber).put("keyed_at", keyedAt)
                 .put("verdict", verdictText());
     }
-
-    String describeAmount() {
-        return currency == null ? amount : amount + " " + currency;
-    }
 }

@@ -161,6 +161,7 @@ public interface Messages {
     Message CURRENCIES_MANY = new Message(null, "has more than {0} currencies: check the seal's currency column");
     Message OTHER_AMOUNT_DUE = new Message(null, "{0} was sent, and {1} is due");
     Message AMOUNT_PERHAPS = new Message(null, "perhaps {0}");
+    Message AMOUNT_UNKNOWN = new Message(null, "some");
     Message DIFFERENCE_PARTLY_BOOKED = new Message(null, "{0}. Your corrections must add up to {1}; {2} was dismissed as booked, so {3} is left to book");
     Message DIFFERENCE_PERHAPS_BOOKED = new Message(null, "{0}. Your corrections must add up to {1}; look for any that you have booked before");
     Message TRANSFER_STOPPED = new Message(null, "not sent, because an operator has stopped it; only a retry sends it");
