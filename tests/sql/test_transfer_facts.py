@@ -171,3 +171,17 @@ def test_transfer_that_comes_back_after_its_purge__may_be_at_the_bank_since_its_
     lane.query("SELECT lease.purge_leases(1000, %s)", [moment(1000 * 86400)])
     forward(lane)
     assert attempt(lane, "release")["transfer"]["sendable_since"] == int(moment(-100).timestamp())
+
+
+@pytest.mark.parametrize("grant", ["stored", "lost"])
+@pytest.mark.parametrize(("installed_at", "amount"), [(-3600, "70"), (3600, "0")])
+def test_grant_of_a_transfer_that_may_have_left_before__does_not_guess_its_amount(lane, grant, installed_at, amount):
+    lane.query("UPDATE lease.identity SET installed_at = %s", [moment(installed_at)])
+    forward(lane)
+    if grant == "stored":
+        attempt(lane, "release")
+    else:
+        lost = {"number": 9, "kind": KIND, "lease": NAME, "min_fence": 1}
+        lost |= {"outcome": "finished", "state": "finished", "since": str(moment(0))}
+        lane.query("SELECT lease.add_lost_records(%s), lease.recover(%s)", (json.dumps([lost]), moment(0)))
+    assert restored(lane) == ("begun", amount, 1)

@@ -71,6 +71,18 @@ BEGIN
 END
 $$;
 
+-- The amount that the bank may have once the item is granted. It is NULL, for unknown, if the transfer may have left
+-- before a purge or an adoption, because a redo may have changed the amount since.
+CREATE OR REPLACE FUNCTION lease.amount_begun(t lease.transfer_payment, l lease.lease) RETURNS text
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  IF t.state = 'new' AND t.sendable_since IS NOT NULL THEN
+    RETURN NULL;
+  END IF;
+  RETURN lease.amount_due(l);
+END
+$$;
+
 -- Takes the record that a Sender or an operator reports as `transfer`. A report that is not well-formed changes nothing.
 -- A Sender may be reading a database that was just restored, so its report cannot undo a payment or a return.
 CREATE OR REPLACE FUNCTION lease.with_report(t lease.transfer_payment, p_report json, p_is_verdict boolean) RETURNS lease.transfer_payment
@@ -116,8 +128,8 @@ DECLARE
 BEGIN
   IF t.state IN ('new', 'unsent', 'held', 'denied') OR t.state = 'refused' AND t.amount LIKE '-%'
      OR t.state IN ('refused', 'returned') AND t.retried_after IS NOT NULL THEN
+    t.amount := lease.amount_begun(t, l);
     t.state := 'begun';
-    t.amount := lease.amount_due(l);
     t.sendable_since := least(t.sendable_since, l.since);
   END IF;
   PERFORM lease.write_transfer(t);
@@ -136,7 +148,7 @@ CREATE OR REPLACE FUNCTION lease.recover_transfers() RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
   UPDATE lease.transfer_payment t
-     SET state = 'begun', amount = lease.amount_due(l), sendable_since = least(t.sendable_since, g.since), retried_after = NULL
+     SET state = 'begun', amount = lease.amount_begun(t, l), sendable_since = least(t.sendable_since, g.since), retried_after = NULL
     FROM (SELECT r.kind, r.lease, min(r.since) AS since FROM lease.lost_record r WHERE r.since IS NOT NULL GROUP BY 1, 2) g
     JOIN lease.lease l ON l.lease = g.lease AND l.kind = g.kind
    WHERE t.lease = g.lease AND t.kind = g.kind AND t.state IN ('new', 'unsent', 'held', 'denied', 'refused', 'returned');
