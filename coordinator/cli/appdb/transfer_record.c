@@ -386,8 +386,9 @@ bool transfer_record_keep_stops(struct app_db *db, struct error *error) {
     bool is_ok = add_records(db, "negative too", error) &&
                  app_job_query(db, cli_query("appdb/transfer_add_unowed"), NULL, 0, NULL, error) &&
                  app_job_query(db, cli_query(stops), &detail, 1, NULL, error) &&
-                 app_job_query(db, cli_query("appdb/transfer_keep_refusals"), &sends, 1, NULL, error);
-    return is_ok || strcmp(error->code, "42P01") == 0; /* The application sends no transfers. */
+                 app_job_query(db, cli_query("appdb/transfer_keep_refusals"), &sends, 1, NULL, error) &&
+                 app_job_query(db, cli_query("appdb/transfer_keep_stops_after_return"), NULL, 0, NULL, error);
+    return is_ok || strcmp(error->code, "42P01") == 0; /* The application sends no transfers, or has had no return. */
 }
 
 bool transfer_record_find_perhaps_booked(struct app_db *db, const struct app_reader *reader, struct error *error) {

@@ -23,6 +23,7 @@ SAMPLES = [
     ("merged", "python on postgresql", 0),
     ("adopted-and-restored", "python on postgresql", 40),
     ("restored-and-adopted", "java on postgresql", 0),
+    ("repeated-and-adopted", "python on postgresql", 0),
     ("upgraded-and-restored", "python on mysql", 0),
     ("purged-and-restored", "java on postgresql", 0),
 ]
@@ -63,7 +64,7 @@ def test_one_history(check):
     check(history_events.parse(text), stack)
 
 
-@pytest.mark.default_for("restored", "adopted", "older-backup")
+@pytest.mark.default_for("restored", "adopted", "older-backup", "repeated-and-adopted")
 @pytest.mark.parametrize(("name", "stack", "more_payees"), SAMPLES, ids=[name for name, *_ in SAMPLES])
 def test_sample(check, seeded, name, stack, more_payees):
     check(history_events.known_month(name, seeded, more_payees), stack)
