@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.22)
-project(leasehold VERSION 0.9.0 LANGUAGES C)
+project(leasehold VERSION 0.10.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)

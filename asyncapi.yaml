@@ -1,7 +1,7 @@
 asyncapi: 3.0.0
 info:
   title: Leasehold
-  version: 0.9.0
+  version: 0.10.0
   description: >-
     Fenced leases over Kafka. Producers send commands; every command is answered by exactly one record of lease.results
     (or, if it cannot be identified, kept in lease.dead-letters). Commands are CloudEvents 1.0 in structured or binary

@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>leasehold</groupId>
   <artifactId>lease-audit</artifactId>
-  <version>0.9.0</version>
+  <version>0.10.0</version>
   <description>Checks Leasehold's invariants. It shares no code with the coordinator or the clients.</description>
   <properties>
     <maven.compiler.release>17</maven.compiler.release>

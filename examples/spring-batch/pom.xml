@@ -14,7 +14,7 @@
     <dependency>
       <groupId>leasehold</groupId>
       <artifactId>leasehold-spring-boot-starter</artifactId>
-      <version>0.9.0</version>
+      <version>0.10.0</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>

@@ -14,12 +14,12 @@
     <dependency>
       <groupId>leasehold</groupId>
       <artifactId>leasehold-spring-boot-starter</artifactId>
-      <version>0.9.0</version>
+      <version>0.10.0</version>
     </dependency>
     <dependency>
       <groupId>leasehold</groupId>
       <artifactId>leasehold-test</artifactId>
-      <version>0.9.0</version>
+      <version>0.10.0</version>
       <scope>test</scope>
     </dependency>
     <dependency>

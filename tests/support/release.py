@@ -27,7 +27,8 @@ V0_5_0 = "bb5b8d79d60e84319eeabc4be7d5ef7603a1784c"
 V0_6_0 = "7273c78fc68d9b8854e159eb70ab5d8136ac1a4b"
 V0_7_0 = "1a97e34b3e49b2532e608427305c3fdf38a1b127"
 V0_8_0 = "66b592179f6c37349a58c707de601703c3051fbc"
-LATEST = V0_8_0
+V0_9_0 = "79ca8dd1bf36500dd35d9def62a1f77a52e22e01"
+LATEST = V0_9_0
 VERSIONS = {
     "0.1.0": V0_1_0,
     "0.2.0": V0_2_0,
@@ -37,6 +38,7 @@ VERSIONS = {
     "0.6.0": V0_6_0,
     "0.7.0": V0_7_0,
     "0.8.0": V0_8_0,
+    "0.9.0": V0_9_0,
 }
 ROOT = Path(__file__).resolve().parents[2]
 TARGETS = ("lease-coordinator", "leasectl", "lease-worker", "lease-royalty", "worker_probe")

@@ -4,7 +4,7 @@
   <parent>
     <groupId>leasehold</groupId>
     <artifactId>leasehold-parent</artifactId>
-    <version>0.9.0</version>
+    <version>0.10.0</version>
   </parent>
   <artifactId>leasehold-client</artifactId>
   <description>Client for the Leasehold lease coordinator</description>

@@ -4,7 +4,7 @@
   <parent>
     <groupId>leasehold</groupId>
     <artifactId>leasehold-parent</artifactId>
-    <version>0.9.0</version>
+    <version>0.10.0</version>
   </parent>
   <artifactId>leasehold-spring-boot-starter</artifactId>
   <description>Leasehold for Spring Boot 3 and 4</description>

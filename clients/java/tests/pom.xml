@@ -4,7 +4,7 @@
   <parent>
     <groupId>leasehold</groupId>
     <artifactId>leasehold-parent</artifactId>
-    <version>0.9.0</version>
+    <version>0.10.0</version>
   </parent>
   <artifactId>leasehold-own-tests</artifactId>
   <description>The tests that need no server</description>

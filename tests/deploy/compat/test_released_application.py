@@ -10,7 +10,7 @@ from leasectl import NO, YES
 from money_site import await_counts, earn, files, received
 from waiting import eventually
 
-pytestmark = [pytest.mark.default_for("0.8.0-postgresql-java", "0.8.0-mariadb-python"), pytest.mark.early]
+pytestmark = [pytest.mark.default_for("0.9.0-postgresql-java", "0.9.0-mariadb-python"), pytest.mark.early]
 
 EARNINGS = [("a", 10, "KRW"), ("a", 10, "KRW"), ("a", 3, "USD"), ("b", 4000, "KRW")]
 DUE = {"a/KRW": [20], "a/USD": [3], "b/KRW": [4000]}
@@ -74,7 +74,7 @@ def store_files(site, old):
     eventually(lambda: site.app.keys("due_at > now() + INTERVAL '29' DAY") == ["unused", "used-again"], 60)
 
 
-@pytest.fixture(scope="module", params=sites_of("0.7.0", "0.8.0"))
+@pytest.fixture(scope="module", params=sites_of("0.7.0", "0.8.0", "0.9.0"))
 def site(request):
     with upgraded_application(request, store_periods, store_files, store_transfers) as site:
         yield site

@@ -58,7 +58,8 @@ def test_upgrade__replaces_no_procedure_until_the_live_run_has_ended(mysql_datab
 
 
 @pytest.mark.parametrize(
-    ("released", "version"), [("0.3.0", 1), ("0.4.0", 2), ("0.5.0", 3), ("0.6.0", 3), ("0.7.0", 3), ("0.8.0", 3)]
+    ("released", "version"),
+    [("0.3.0", 1), ("0.4.0", 2), ("0.5.0", 3), ("0.6.0", 3), ("0.7.0", 3), ("0.8.0", 3), ("0.9.0", 3)],
 )
 @pytest.mark.parametrize("upgrade", ["guard", "outbox", "script"])
 def test_released_gate__keeps_its_fences_and_effects(mysql_database, build, upgrade, released, version):

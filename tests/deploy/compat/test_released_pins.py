@@ -33,7 +33,7 @@ CRASHES = {f"{client}-watched": (client, client, True) for client in CLIENTS}
 CRASHES |= {"java-to-leasectl": ("java", "leasectl", False), "java-to-python": ("java", "python", False)}
 CRASHES |= {"python-to-java": ("python", "java", False)} | {f"{one}-edited": (one, one, True) for one in CLIENTS}
 SERVERS = ("postgresql", "mariadb", "mysql")
-VERSIONS = ("0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0")
+VERSIONS = ("0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0")
 SITES = [f"{version}-{server}" for version in VERSIONS for server in SERVERS]
 
 
