@@ -27,7 +27,7 @@ enum {
 const char act_source[] = "/console";
 
 const char act_notice[] = "\"notice\":\"A holder learns of this at its next renewal, within a third of the TTL, and can commit in its own "
-                          "database until then. To revoke a run's pin there now, repeat this with leasectl and --app-database.\",";
+                          "database until then. To revoke a run's pin there now, repeat this with leasectl, with LEASE_APP_DATABASE_FILE set.\",";
 
 struct act {
     struct console *console;

@@ -175,7 +175,7 @@ static void append_open_transfers(const struct console *console, const struct re
         buf_append_text(page, "</td></tr>");
     }
     buf_appendf(page,
-                "</tbody></table><p class=\"quiet\"><code>leasectl transfer ls RUN --app-database URL</code> "
+                "</tbody></table><p class=\"quiet\"><code>leasectl transfer ls RUN</code> "
                 "lists %seach amount and receipt.</p>",
                 left->is_cut ? "the others, and " : "");
 }

@@ -66,8 +66,8 @@ enum {
     STUCK_PROBLEM, STUCK_SUBJECT, STUCK_SINCE, STUCK_AGE, STUCK_DETAIL, STUCK_COMMAND, STUCK_SEVERITY, STUCK_TITLE, STUCK_COUNT,
     STUCK_CAUSE, STUCK_CHOICES, STUCK_CODE, STUCK_COLUMNS
 };
-/* The columns of report_lease that leasectl show fills in, counted from its end. */
-enum { LEASE_PAYLOAD_COLUMN = -12 };
+/* The columns of report_lease that leasectl show reads or fills in, counted from its end. */
+enum { LEASE_PAYLOAD_COLUMN = -12, LEASE_JOB_COLUMN = -10 };
 enum { LEASE_EDIT_SUMMARY_COLUMN = -5, LEASE_EDITS_COLUMN, LEASE_RECORD_SUMMARY_COLUMN, LEASE_RECORD_COLUMN };
 /* Payload and result of report_lease, which its own query leaves empty. Only for operators, and so not in `reports`. */
 extern const struct report report_payload;

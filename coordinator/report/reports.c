@@ -309,7 +309,7 @@ static bool check_problem(const char *const *parameters, struct error *error) {
     const struct problem_type *type = problem_type_find(parameters[0]);
     if (type == NULL)
         return error_set(error, ERROR_REJECT, "problem", "unknown problem '%s'; 'leasectl stuck --types' lists them", parameters[0]);
-    return !type->is_in_application || error_set(error, ERROR_REJECT, "problem", "only 'leasectl stuck --app-database URL' finds %s", type->code);
+    return !type->is_in_application || error_set(error, ERROR_REJECT, "problem", "%s is found only in the application's database, which 'leasectl stuck' reads if LEASE_APP_DATABASE_FILE is set", type->code);
 }
 
 const struct report report_stuck = {

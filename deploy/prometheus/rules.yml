@@ -326,7 +326,7 @@ groups:
         annotations:
           summary: '{{ or $labels.subject $labels.kind }} rows have been due for {{ if $labels.subject }}over 5m{{ else }}{{ $value | humanizeDuration }}{{ end }}'
           description: An unsent row has been due for more than five minutes.
-          runbook: '"leasectl stuck --app-database URL" gives the cause.'
+          runbook: '"leasectl stuck" gives the cause.'
       - alert: LeaseholdOutboxRefused
         expr: >-
           max by (job, kind) (lease_outbox_rows_refused) > 0
@@ -336,7 +336,7 @@ groups:
         annotations:
           summary: '{{ or $labels.subject $labels.kind }} rows are refused'
           description: Outbox rows are not sent, so their files are not deleted and their transfers are not paid. The coordinator refuses the rows, their kind has no topic, or the outbox is suspended because it was copied or restored.
-          runbook: '"leasectl stuck --app-database URL" gives the cause.'
+          runbook: '"leasectl stuck" gives the cause.'
       - alert: LeaseholdStartsWait
         expr: max(lease_starts_waiting_seconds) > 3600
         for: 5m

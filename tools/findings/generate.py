@@ -182,7 +182,7 @@ def write_entry(code: str, one: Entry) -> str:
     facts = [f"Listed under [`{one['problem']}`](#{one['problem']})."] if "problem" in one else []
     facts += [f"Severity: {one['severity']}."] * (one["group"] == "problems")
     facts += [f"Alerts: `{'`, `'.join(one['alerts'])}`."] if "alerts" in one else []
-    facts += ["Only `--app-database` finds it."] * ("is_in_application" in one)
+    facts += ["It is found only in the application's database."] * ("is_in_application" in one)
     facts += ["In a sealed period, it holds the release."] * ("holds_release" in one)
     facts += [f"See [{one['see'].partition('#')[0].partition('/')[2]}](../{one['see']})."] if "see" in one else []
     parts = [

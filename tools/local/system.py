@@ -227,6 +227,7 @@ def stay_up(options):
     """The system for somebody to play with, until Ctrl-C, or until the coordinator ends by itself."""
     if f"/{FOLDER_PREFIX}" in os.environ.get("LEASE_TOKEN_KEY_FILE", "") and not os.path.exists(os.environ["LEASE_TOKEN_KEY_FILE"]):
         del os.environ["LEASE_TOKEN_KEY_FILE"]      # the shell still has the exports of the last run
+    url_file = os.environ.pop("LEASE_APP_DATABASE_FILE", None)      # our programs get the URL itself, and refuse to have both
     with temporary_folder() as folder:
         with System(folder, options.broker, options.database, quick=False) as system, contextlib.ExitStack() as ending:
             database = given_database(system.postgres) if options.database else system.postgres.create_database("leasehold")
@@ -236,11 +237,16 @@ def stay_up(options):
                 ending.enter_context(application.fences_continued(database, pathlib.Path(options.build, "last-fence")))
             key, console = keep_token_key(place), f"127.0.0.1:{free_port()}"
             coordinator = place.coordinator(console=console, **key).start()
-            forwarder = options.app and application.set_up(place, options.app, os.environ["LEASE_APP_DATABASE"])
+            forwarder = None
+            if options.app:
+                url = pathlib.Path(url_file).read_text(encoding="utf-8-sig").rstrip("\r\n") if url_file else os.environ["LEASE_APP_DATABASE"]
+                forwarder = application.set_up(place, options.app, url)
             settings = {"LEASE_BROKERS": place.kafka.brokers, "LEASE_DATABASE": database.uri(), "LEASE_HTTP": f"127.0.0.1:{coordinator.port}"}
             if key["token_key_file"]:
                 settings["LEASE_TOKEN_KEY_FILE"] = key["token_key_file"]
-            if options.app:
+            if options.app and url_file:
+                settings["LEASE_APP_DATABASE_FILE"] = url_file
+            elif options.app:
                 settings["LEASE_APP_DATABASE"] = os.environ["LEASE_APP_DATABASE"]
             exports = "\n".join(f"  export {name}={shlex.quote(value)}" for name, value in settings.items())
             tell(f"""everything is ready; Ctrl-C stops it
@@ -303,7 +309,7 @@ def parse(words):
     run.set_defaults(handler=run_on_system)
     up = commands.add_parser("up")
     up.add_argument("--env", type=os.path.abspath, help="write the connection settings to this file once the system is ready")
-    up.add_argument("--app", type=os.path.abspath, help="apply this set-up file to LEASE_APP_DATABASE, and run its forwarder")
+    up.add_argument("--app", type=os.path.abspath, help="apply this set-up file to LEASE_APP_DATABASE or its _FILE, and run its forwarder")
     up.set_defaults(handler=stay_up)
     commands.add_parser("demo").set_defaults(handler=show_demo)
     return parser.parse_args(words)

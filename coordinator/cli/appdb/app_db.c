@@ -255,14 +255,14 @@ static const struct {
     const char *next;
 } meanings[] = {
     {"app_db_url", CLI_CONFIGURATION,
-     "set --app-database or LEASE_APP_DATABASE to postgresql://USER:PASSWORD@HOST/DATABASE, or the same with mysql://"},
-    {"app_db_lost", CLI_UNAVAILABLE, "check that the server at --app-database or LEASE_APP_DATABASE is running"},
-    {"app_db_login", CLI_PERMISSION, "check user and password in --app-database or LEASE_APP_DATABASE"},
-    {"app_db_no_guard", CLI_CONFIGURATION, "install or upgrade the guard with 'leasectl guard add --app-database'"},
-    {"app_db_no_definer", CLI_CONFIGURATION, "repair the guard with 'leasectl guard add --app-database'"},
-    {"3D000", CLI_CONFIGURATION, "name an existing database in --app-database or LEASE_APP_DATABASE"},
-    {"42501", CLI_PERMISSION, "grant the missing privilege to the login of --app-database"},
-    {"25006", CLI_TEMPORARY, "the server is read-only: point --app-database to the primary"},
+     "the application's database needs a URL such as postgresql://USER:PASSWORD@HOST/DATABASE, or the same with mysql://"},
+    {"app_db_lost", CLI_UNAVAILABLE, "check that the server of the application's database is running"},
+    {"app_db_login", CLI_PERMISSION, "check user and password in the URL of the application's database"},
+    {"app_db_no_guard", CLI_CONFIGURATION, "install or upgrade the guard with 'leasectl guard add'"},
+    {"app_db_no_definer", CLI_CONFIGURATION, "repair the guard with 'leasectl guard add'"},
+    {"3D000", CLI_CONFIGURATION, "name an existing database in the URL of the application's database"},
+    {"42501", CLI_PERMISSION, "grant the missing privilege to the login in the URL of the application's database"},
+    {"25006", CLI_TEMPORARY, "the server is read-only: name the primary in the URL of the application's database"},
 };
 
 enum cli_exit app_db_fail(struct cli *cli, const struct error *error) {
@@ -274,6 +274,15 @@ enum cli_exit app_db_fail(struct cli *cli, const struct error *error) {
     if (error->kind == ERROR_RETRY)
         return cli_fail(cli, CLI_TEMPORARY, "this may be temporary: try again", "%s", error->message);
     return cli_fail(cli, CLI_DATA, NULL, "%s", error->message);
+}
+
+enum cli_exit app_db_fail_unnamed(struct cli *cli) {
+    return cli_fail(cli, CLI_CONFIGURATION, APP_DB_ADVICE, "this command needs the application's database");
+}
+
+void app_db_note_if_unnamed(struct cli *cli, const char *missing) {
+    if (cli->options.app_database == NULL && (cli->format == OUTPUT_TABLE || cli->format == OUTPUT_WIDE))
+        cli_note(cli, "only the application's database has %s: " APP_DB_ADVICE, missing);
 }
 
 enum cli_exit app_db_fail_unguarded(struct cli *cli) {

@@ -6,7 +6,7 @@
 #include "coordinator/cli/outbox/outbox_source.h"
 
 #define ADOPTION_CONDITION "if the other installation is gone, or this database is a copy of the one that it serves"
-#define ADOPTION_COMMAND "leasectl adopt --app-database URL --actor NAME --reason TEXT"
+#define ADOPTION_COMMAND "leasectl adopt --actor NAME --reason TEXT"
 
 struct adoption {
     struct app_identity database;

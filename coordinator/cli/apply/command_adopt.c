@@ -78,7 +78,7 @@ static enum cli_exit take_over(struct adopt *adopt) {
     }
     if (has_pin || adopt->seen.has_foreign_forwarder)
         return cli_fail(cli, CLI_TEMPORARY,
-                        "check that --database and --app-database belong to the same environment. If the other "
+                        "check that both databases belong to the same environment. If the other "
                         "installation has only just stopped, try again in a minute",
                         "nothing was changed, because another installation is still %s",
                         has_pin ? "running a job in this database" : "forwarding this database's outbox");
@@ -94,7 +94,7 @@ static enum cli_exit run(struct cli *cli) {
         !word_read_who(&cli->arguments, &adopt.actor, &adopt.reason, &adopt.error))
         return cli_fail_usage(cli, &adopt.error);
     if (cli->options.app_database == NULL)
-        return cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
+        return app_db_fail_unnamed(cli);
     enum cli_exit code =
         !app_db_open(cli->options.app_database, CLI_UNBOUNDED, &adopt.db, &adopt.error) ? app_db_fail(cli, &adopt.error)
         : !cli_connect(cli, 0, CLI_QUERY_MS, &adopt.coordinator, &adopt.error) ? cli_fail_with(cli, &adopt.error)
@@ -108,7 +108,7 @@ static enum cli_exit run(struct cli *cli) {
 
 const struct cli_command command_adopt = {
     .name = "adopt",
-    .usage = "--app-database URL --actor NAME --reason TEXT",
+    .usage = "--actor NAME --reason TEXT",
     .summary = "serve an application's database that another installation has served",
     .help =
         "A new installation begins with fence 1, below those that the application's database remembers, so its\n"
@@ -116,7 +116,7 @@ const struct cli_command command_adopt = {
         "reason. What is paid stays paid, and a refused or stopped transfer stays so. It changes nothing if that is\n"
         "not needed, or while the other installation still works in the database. A copy's outbox stays suspended.\n"
         "Needs the role lease_coordinator, and in --app-database the login that owns the tables.\n",
-    .examples = "$ leasectl adopt --app-database mysql://owner@db/shop --actor ann --reason 'installed anew'\n"
+    .examples = "$ leasectl adopt --app-database-file owner.url --actor ann --reason 'installed anew'\n"
                 "  after 'docker compose down --volumes'\n",
     .options = (const struct argument_option[]){WORD_WHO("recorded in the journal"), {0}},
     .run = run,

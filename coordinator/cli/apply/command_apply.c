@@ -343,7 +343,7 @@ static enum cli_exit connect_and_run(struct plan *plan) {
     struct cli *cli = plan->cli;
     struct error error;
     if (cli->options.app_database == NULL)
-        return cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
+        return app_db_fail_unnamed(cli);
     if (has(plan, "print-removal") && cli->options.database == NULL)
         return cli_fail(cli, CLI_CONFIGURATION, "set --database or LEASE_DATABASE",
                         "--print-removal needs the coordinator's database, which knows what is still unpaid");
@@ -388,7 +388,7 @@ static enum cli_exit run(struct cli *cli) {
 
 const struct cli_command command_apply = {
     .name = "apply",
-    .usage = "FILE --app-database URL [--plan | --check | --print-...]",
+    .usage = "FILE [--plan | --check | --print-...]",
     .summary = "set an application up as its set-up file says",
     .help = "Makes the file's kinds and topics, and in --app-database its guards, the gate, the outbox, the tables of\n"
             "jobs and transfers, and the grants. It looks at everything first, and changes nothing if the file has a\n"
@@ -400,11 +400,11 @@ const struct cli_command command_apply = {
             "logins may not do is written to one script for the database's administrator and one for Kafka's\n"
             "operator, and the exit status is then 77. It is 1 if something differs that only an operator may change.\n"
             "docs/reference/setup-file.md has the keys.\n",
-    .examples = "$ leasectl apply leasehold.ini --app-database mysql://owner@db/shop\n"
+    .examples = "$ leasectl apply leasehold.ini --app-database-file owner.url\n"
                 "  sets the application up\n"
                 "$ leasectl apply leasehold.ini --print-migration=postgresql > V7__leasehold.sql\n"
                 "  writes a migration that a test database can run too\n"
-                "$ leasectl apply --print-file --app-database mysql://owner@db/shop > leasehold.ini\n"
+                "$ leasectl apply --print-file --app-database-file owner.url > leasehold.ini\n"
                 "  describes what the single commands have installed\n",
     .options = options,
     .words_most = 1,

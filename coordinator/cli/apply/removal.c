@@ -186,7 +186,7 @@ static bool check_outbox(struct removal *removal) {
                        buf_text(&quarantined)) &&
                  check(removal, "the outbox has work that is not done",
                        "keep the forwarder and the workers running, and try again in a minute. If it stays, see "
-                       "'leasectl stuck --app-database URL'",
+                       "'leasectl stuck'",
                        buf_text(&open));
     buf_release(&files);
     buf_release(&quarantined);

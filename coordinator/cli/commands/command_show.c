@@ -11,11 +11,13 @@ struct additions {
     struct report_rows payload;
     struct app_job record;
     struct buf edits_text, edits_json; /* from the application's database */
+    bool is_period;
 };
 
 static void fill_in(void *context, const char **values) {
-    const struct additions *more = context;
+    struct additions *more = context;
     const char **end = values + report_lease.column_count;
+    more->is_period = end[LEASE_JOB_COLUMN] != NULL;
     if (more->payload.count > 0)
         report_read(&more->payload, 0, end + LEASE_PAYLOAD_COLUMN);
     if (more->record.row_count > 0) {
@@ -78,6 +80,8 @@ static enum cli_exit run(struct cli *cli) {
         code = cli_fail(cli, CLI_NO, "'leasectl ls' lists leases; ended ones are eventually purged, but "
                                      "'leasectl timeline' may still have their history", "there is no lease %s%s%s", name,
                         more.record.row_count > 0 ? "; its record in leasehold_job says: " : "", buf_text(&more.record.text));
+    else if (more.is_period)
+        app_db_note_if_unnamed(cli, "the period's record and late edits");
     report_release(&more.payload);
     app_job_release(&more.record);
     buf_release(&more.edits_text);

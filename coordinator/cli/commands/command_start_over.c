@@ -180,8 +180,8 @@ static bool is_sqlite(const char *url) {
 
 static enum cli_exit check(struct restart *restart) {
     static const char where[] =
-        "set --app-database to the application's database, with its login, and --output-database if the output is in "
-        "another one. leasectl cannot open SQLite or H2: there, delete the period's output and its rows in "
+        "name the application's database, with its login: " APP_DB_ADVICE ". Add --output-database-file if the "
+        "output is in another one. leasectl cannot open SQLite or H2: there, delete the period's output and its rows in "
         "leasehold_job, and give --output-discarded and --record-deleted";
     const char *const *known = restart->known;
     struct cli *cli = restart->cli;
@@ -204,7 +204,7 @@ static enum cli_exit check(struct restart *restart) {
         return fail_in_application(restart, &error, "was not started over");
     if (restart->rows.count == 0 && restart->record.row_count == 0)
         return cli_fail(cli, CLI_NO,
-                        "'leasectl ls' lists leases; a purged period of a job is found with --app-database",
+                        "'leasectl ls' lists leases; a purged period of a job is found in the application's database",
                         "there is no run %s", restart->run);
     const char *lack = find_lack(restart);
     if (lack != NULL)
@@ -343,7 +343,7 @@ static enum cli_exit run(struct cli *cli) {
     if (!restart.job_discards && !arguments_has(&cli->arguments, "output-discarded"))
         return cli_fail(
             cli, CLI_USAGE,
-            "for a job with declared output or a discard function, add --discard --app-database URL, and it "
+            "for a job with declared output or a discard function, add --discard, and it "
             "removes its output itself. Otherwise remove what the run wrote, and add --output-discarded; "
             "'leasectl show' tells how far it came",
             "%s would do all its work again, so --discard or --output-discarded is required", restart.run);

@@ -89,8 +89,8 @@ static void keep_damage(void *context, const struct app_row *row) {
         &(struct app_problem){
             "guard", table != NULL ? table : row->values[APP_DAMAGE_TYPE], buf_text(&cause), "leasectl guard check",
             .choices = {{"as the tables' owner, once the set-up file has the present names",
-                         "leasectl apply FILE --app-database URL"},
-                        {"without a set-up file, to see the repair", "leasectl guard check --app-database URL"}}});
+                         "leasectl apply FILE"},
+                        {"without a set-up file, to see the repair", "leasectl guard check"}}});
     buf_release(&cause);
 }
 
@@ -163,15 +163,15 @@ static enum cli_exit run(struct cli *cli) {
     struct report report = report_stuck;
     if (only != NULL && cli->options.app_database != NULL)
         report.check = NULL; /* which refuses what only that database can tell */
-    const char *nothing = cli->options.app_database != NULL
-                              ? "nothing is stuck"
-                              : "nothing is stuck in the coordinator; to check an outbox too, add --app-database";
+    const char *nothing = cli->options.app_database != NULL ? "nothing is stuck" : "nothing is stuck in the coordinator";
     const struct listing listing = {&report, only != NULL ? "nothing has this problem" : nothing, NULL};
     if (cli->options.app_database != NULL)
         ask_application(cli, &problems);
     const char *const parameters[] = {problems.only, arguments_text(&cli->arguments, "application"), NULL};
     enum cli_exit code =
         listing_run_after(cli, &listing, parameters, (const char *const *)problems.values, problems.count);
+    if (code == CLI_YES || code == CLI_NO)
+        app_db_note_if_unnamed(cli, "the problems of its guard, and the details of its outbox");
     for (size_t i = 0; i < problems.count * STUCK_COLUMNS; i++)
         free(problems.values[i]);
     free(problems.values);
@@ -189,7 +189,7 @@ const struct cli_command command_stuck = {
     .summary = "list problems that block work, worst first, with a remedy for each",
     .help =
         "Shows up to five entries for each problem. Under each are its choices: a condition, and a command in which\n"
-        "you fill in NAME, TEXT, URL, FILE and KEY. A choice that destroys data says so. Run commands that do not\n"
+        "you fill in NAME, TEXT, FILE and KEY. A choice that destroys data says so. Run commands that do not\n"
         "begin with leasectl in an SQL client. 'leasectl explain CODE' explains an entry's code.\n"
         "\n"
         "With --app-database, the problems there are listed first. Only it finds those with (*).\n"

@@ -11,7 +11,7 @@ static enum cli_exit run_count(struct cli *cli) {
     const struct listing listing = {&report_transfer_counts,
                                     "that job has released no such period here; 'leasectl jobs' shows whether one "
                                     "awaits its approval. For one of an earlier installation, use "
-                                    "'leasectl transfer ls' with --app-database",
+                                    "'leasectl transfer ls'",
                                     NULL};
     char kind[LISTING_NAME_SIZE];
     const char *job;
@@ -25,7 +25,7 @@ static enum cli_exit run_count(struct cli *cli) {
 
 #define NOTHING                                                                                                        \
     "the coordinator has no such transfer; see 'leasectl transfer count'. One that was sent long ago is only in the "  \
-    "application's record, which --app-database reads"
+    "application's database"
 
 struct details {
     struct app_db *db;
@@ -178,7 +178,10 @@ static enum cli_exit run_ls(struct cli *cli) {
                              ? list_recorded(cli, &details, parameters, knowledge)
                              : listing_run(cli, &listing, parameters);
     if (code == CLI_YES && lacks_sent && details.db == NULL)
-        cli_note(cli, "the period is older than its kind's --keep: add --app-database to list its sent transfers");
+        cli_note(cli, "the period is older than its kind's --keep, so only the application's database has its sent "
+                      "transfers: " APP_DB_ADVICE);
+    else if (code == CLI_YES)
+        app_db_note_if_unnamed(cli, "the amounts, the receipts and the bank's errors");
     buf_release(&details.prefix);
     app_db_free(details.db);
     transfer_record_release(&details.record);
@@ -203,7 +206,7 @@ const struct cli_command command_transfer_count = {
         "  withheld    not sent, because the period is being redone or was closed; its next release sends it\n"
         "  failed      its item died of something else, such as workers that crashed; retry it\n"
         "  dropped     an operator has dismissed or cancelled it, or the application has cancelled it\n"
-        "  purged      only the application's record still has it: use 'leasectl transfer ls' with --app-database\n",
+        "  purged      only the application's record still has it: use 'leasectl transfer ls'\n",
     .examples = "$ leasectl transfer count settlement/send-royalties/2026-06\n  shows whether June is paid\n",
     .options = (const struct argument_option[]){{"limit", 'n', "N", "maximum number of periods (100)"}, {0}},
     .words_least = 1,
@@ -213,7 +216,7 @@ const struct cli_command command_transfer_count = {
 
 const struct cli_command command_transfer_ls = {
     .name = "transfer ls",
-    .usage = "KIND/JOB/PERIOD|TRANSFER [--state STATE] [--app-database URL] [--limit N]",
+    .usage = "KIND/JOB/PERIOD|TRANSFER [--state STATE] [--limit N]",
     .summary = "list the transfers of a released period, or one transfer",
     .help =
         "JOB is the release. Transfers that need an operator come first. Those that are still in the outbox are\n"
@@ -223,7 +226,7 @@ const struct cli_command command_transfer_ls = {
         "Pay one by hand only after 'leasectl transfer resolve --paid-elsewhere', or the payee may be paid twice.\n",
     .examples = "$ leasectl transfer ls settlement/send-royalties/2026-06 --state unpaid\n"
                 "  shows who is not paid yet, except those whose transfers an operator has dropped\n"
-                "$ leasectl transfer ls transfers/settlement/royalties/2026-06/17 --app-database URL\n"
+                "$ leasectl transfer ls transfers/settlement/royalties/2026-06/17\n"
                 "  shows why the bank has refused this transfer\n",
     .options =
         (const struct argument_option[]){{"state", 's', "STATE", "only this state; unpaid is any but sent and dropped"},

@@ -191,7 +191,7 @@ static enum cli_exit book(struct cli *cli, const struct verdict *verdict) {
 }
 
 static enum cli_exit fail_as_paid(struct cli *cli, const struct verdict *verdict, const struct buf *state) {
-    return cli_fail(cli, CLI_NO, "do not pay it: 'leasectl transfer ls' with --app-database says more",
+    return cli_fail(cli, CLI_NO, "do not pay it: 'leasectl transfer ls' says more",
                     "%s has been paid, or may have been: it is %s", verdict->reference, buf_text(state));
 }
 
@@ -254,7 +254,7 @@ static enum cli_exit check_return(struct cli *cli, const struct verdict *verdict
                         "payment %" PRId64 " of %s is recorded as returned already", verdict->payment,
                         verdict->reference);
     if (verdict->payment > present || !transfer_verdict_takes(verdict->type, buf_text(&record->state)))
-        return cli_fail(cli, CLI_NO, "'leasectl transfer ls' with --app-database gives each transfer's receipt",
+        return cli_fail(cli, CLI_NO, "'leasectl transfer ls' gives each transfer's receipt",
                         "payment %" PRId64 " of %s has not been sent: its record in this database is %s",
                         verdict->payment, verdict->reference,
                         record->state.size > 0 ? buf_text(&record->state) : "missing");
@@ -322,8 +322,7 @@ static enum cli_exit run_resolve(struct cli *cli) {
     if (!read_verdict(&cli->arguments, &verdict, &error))
         code = cli_fail_usage(cli, &error);
     else if (cli->options.app_database == NULL)
-        code = cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE",
-                        "the transfer's record is in the application's database");
+        code = app_db_fail_unnamed(cli);
     else if (!app_db_open(cli->options.app_database, CLI_QUERY_MS, &verdict.db, &error))
         code = app_db_fail(cli, &error);
     else if (!transfer_record_read(verdict.db, verdict.reference, &verdict.record, &error))
@@ -361,8 +360,8 @@ const struct cli_command command_transfer_resolve = {
         "other means. If the bank's reference ends with /payment-2, leave that out of TRANSFER, and add --payment 2.\n"
         "If a notice of a return has another id than the payment, ask the bank, and give --returned or --sent.\n"
         "\n"
-        "Exit code 1: the verdict does not fit the transfer's state. Needs --app-database, and write access to the\n"
-        "kind's topic.\n",
+        "Exit code 1: the verdict does not fit the transfer's state. Needs the application's database, and\n"
+        "write access to the kind's topic.\n",
     .examples =
         "$ leasectl transfer resolve transfers/settlement/royalties/2026-06/17 --sent --actor ann --reason seen\n"
         "  records that the payee 17 has the money\n",

@@ -221,7 +221,7 @@ enum cli_exit checks_run(struct cli *cli) {
     if (cli->settings_error.kind != ERROR_NONE)
         return cli_fail_with(cli, &cli->settings_error);
     if (url == NULL)
-        return cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
+        return app_db_fail_unnamed(cli);
     struct cli of_apply = *cli; /* the steps ask for that command's options */
     struct checks checks = {.plan = {.cli = &of_apply, .dialect = app_db_dialect_of(url)}};
     struct plan *plan = &checks.plan;

@@ -185,7 +185,7 @@ static enum cli_exit run(struct cli *cli) {
     cli_note(cli, "a coordinator could %s here; problems: %zu, warnings: %zu", doctor.counts[DOCTOR_PROBLEM] > 0 ? "not work" : "start",
              doctor.counts[DOCTOR_PROBLEM], doctor.counts[DOCTOR_WARNING]);
     if (cli->options.app_database != NULL)
-        cli_note(cli, "to check the application, name its set-up file, or give --app-database");
+        cli_note(cli, "to check the application, name its set-up file");
     buf_release(&left_out);
     release(&doctor);
     return doctor.counts[DOCTOR_PROBLEM] > 0 ? CLI_NO : CLI_YES;
@@ -193,7 +193,7 @@ static enum cli_exit run(struct cli *cli) {
 
 const struct cli_command command_doctor = {
     .name = "doctor",
-    .usage = "[FILE] [--app-database URL]",
+    .usage = "[FILE]",
     .summary = "check the installation, and a whole application",
     .help = "Checks settings and secret files, PostgreSQL (version, clock, connections, durability, encoding,\n"
             "standby, old transactions), the schema (migrations, altered functions, privileges, guarded tables)\n"
@@ -214,7 +214,7 @@ const struct cli_command command_doctor = {
                 "  run it before the first start, after an upgrade, and when troubleshooting\n"
                 "$ leasectl doctor --config /etc/leasehold/coordinator.conf -o json\n"
                 "  prints a JSON array of state, check, seen and advice\n"
-                "$ leasectl doctor leasehold.ini --app-database mysql://owner@db/shop\n"
+                "$ leasectl doctor leasehold.ini --app-database-file owner.url\n"
                 "  checks an application, before it goes live and after each deployment\n",
     .words_most = 1,
     .judges_settings = true,

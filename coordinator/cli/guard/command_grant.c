@@ -70,7 +70,7 @@ static enum cli_exit grant(struct cli *cli, const struct buf *script) {
 
 static enum cli_exit run(struct cli *cli) {
     if (cli->options.app_database == NULL)
-        return cli_fail(cli, CLI_USAGE, "see 'leasectl guard grant --help'", "--app-database is required");
+        return app_db_fail_unnamed(cli);
     if (app_db_dialect_of(cli->options.app_database) == APP_MYSQL && strstr(cli->arguments.words[0], "*/") != NULL)
         return cli_fail(cli, CLI_USAGE, NULL, "a login's name must not contain */");
     struct buf script = BUF_INIT;

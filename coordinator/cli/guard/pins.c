@@ -154,8 +154,9 @@ enum cli_exit pins_end_revoking(struct pins_revoker *revoker, enum cli_exit code
         cli_note(revoker->cli,
                  "commits may follow in the application's database, until the holder learns of the cancel at its next "
                  "renewal: %s",
-                 revoker->cli->options.app_database == NULL ? "--app-database was not given, so no pin was revoked"
-                                                            : "it has no pin in --app-database to revoke");
+                 revoker->cli->options.app_database == NULL ? "no pin was revoked. To revoke it now, " APP_DB_ADVICE
+                                                              ", and repeat this command"
+                                                            : "it has no pin there to revoke");
     if (revoker->error.kind == ERROR_NONE)
         return code;
     enum cli_exit failure = app_db_fail(revoker->cli, &revoker->error);

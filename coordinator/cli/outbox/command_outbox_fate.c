@@ -121,7 +121,7 @@ static enum cli_exit run(struct cli *cli) {
     if (fate != NULL && (keys > 0 || !is_fate(fate)))
         return cli_fail(cli, CLI_USAGE, NULL, "--fate takes kept, quarantined, restored or deleted, and no KEY");
     if (cli->options.app_database == NULL)
-        return cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
+        return app_db_fail_unnamed(cli);
     bool is_ok = app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) &&
                  outbox_db_has_fates(db, &has_fates, &error) &&
                  (!has_fates || list(cli, db, fate != NULL ? fate : "%", &count, &error));
@@ -141,7 +141,7 @@ static enum cli_exit run(struct cli *cli) {
 
 const struct cli_command command_outbox_fate = {
     .name = "outbox fate",
-    .usage = "KIND [KEY...] --app-database URL [--fate FATE]",
+    .usage = "KIND [KEY...] [--fate FATE]",
     .summary = "show whether files were kept, quarantined or deleted, when and why",
     .help = "Shows the last decision of a checking worker on each key, or on all keys, newest first:\n"
             "\n"
@@ -154,9 +154,9 @@ const struct cli_command command_outbox_fate = {
             "SINCE THEN says if the key was queued, used or withdrawn after that decision.\n"
             "Forwarders remove a record after 400 days, unless its file is in quarantine.\n"
             "Exits with status 1 if a key is unknown. It needs only the application's database.\n",
-    .examples = "$ leasectl outbox fate files default:documents/a.pdf --app-database mysql://shop@db/shop\n"
+    .examples = "$ leasectl outbox fate files default:documents/a.pdf\n"
                 "  tells why that file is gone, or why it is still there\n"
-                "$ leasectl outbox fate files --fate quarantined --app-database mysql://shop@db/shop -o jsonl\n"
+                "$ leasectl outbox fate files --fate quarantined -o jsonl\n"
                 "  lists the quarantine\n",
     .options = options,
     .words_least = 1,

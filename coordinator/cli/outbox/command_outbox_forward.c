@@ -298,7 +298,7 @@ static enum cli_exit run(struct cli *cli) {
     struct kafka_settings kafka;
     struct error error;
     if (cli->options.app_database == NULL)
-        return cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
+        return app_db_fail_unnamed(cli);
     process_prepare();
     event_prepare();
     if (!cli_get_kafka(cli, &kafka, &error) ||
@@ -323,7 +323,7 @@ static enum cli_exit run(struct cli *cli) {
 
 const struct cli_command command_outbox_forward = {
     .name = "outbox forward",
-    .usage = "[FILE] --app-database URL [--forwarder-http ADDRESS]",
+    .usage = "[FILE] [--forwarder-http ADDRESS]",
     .summary = "request the outbox's due rows as items, until stopped",
     .help =
         "A row stays until its item has ended. Several forwarders may run, and any may be killed. They send no new\n"
@@ -331,7 +331,7 @@ const struct cli_command command_outbox_forward = {
         "With the application's set-up file, it also purges the gate each hour, and announces the file's kinds\n"
         "before their first row. 'leasectl apply' grants its privileges, and prints its Kafka ACLs.\n",
     .examples =
-        "$ leasectl outbox forward leasehold.ini --app-database mysql://shop@db/shop --forwarder-http 127.0.0.1:9467\n"
+        "$ leasectl outbox forward leasehold.ini --forwarder-http 127.0.0.1:9467\n"
         "  forwards, and serves /metrics, /livez and /readyz\n",
     .options = (const struct argument_option[]){{0}},
     .words_most = 1,

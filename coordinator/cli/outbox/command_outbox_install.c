@@ -91,7 +91,7 @@ static enum cli_exit load(struct cli *cli, struct buf *sql) {
     struct app_db *db = NULL;
     struct error error;
     if (cli->options.app_database == NULL)
-        return cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
+        return app_db_fail_unnamed(cli);
     struct settings_check check = {cli, &error, false};
     bool is_ok = app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) &&
                  outbox_db_check_settings(db, &(struct app_reader){note_setting, &check}, &error) && !check.is_fatal &&
@@ -112,13 +112,13 @@ static enum cli_exit run(struct cli *cli) {
 
 const struct cli_command command_outbox_install = {
     .name = "outbox install",
-    .usage = "--app-database URL [--print-sql]",
+    .usage = "[--print-sql]",
     .summary = "install the outbox and the gate in the application's database",
     .help = "Repeating it upgrades the outbox, keeps all rows, and names any server setting that breaks it.\n"
             "On PostgreSQL, connect as the database's owner. On MySQL and MariaDB, the login\n"
             "needs ALL on the application's database and on lease_gate.*, which replicas must not filter out. Dump\n"
             "with --routines, or run this again after a restore.\n",
-    .examples = "$ leasectl outbox install --app-database postgresql://owner@db/shop\n"
+    .examples = "$ leasectl outbox install --app-database-file owner.url\n"
                 "  installs both\n"
                 "$ leasectl outbox install --print-sql=mysql > V7__outbox.sql\n"
                 "  writes a migration for Flyway or Liquibase\n",

@@ -252,7 +252,7 @@ static enum cli_exit run(struct cli *cli) {
 
 const struct cli_command command_outbox_restored = {
     .name = "outbox restored",
-    .usage = "KIND --app-database URL [--dry-run] [--since TIME] --actor NAME --reason TEXT",
+    .usage = "KIND [--dry-run] [--since TIME] --actor NAME --reason TEXT",
     .summary = "reconcile the outbox after a restore of the application's database",
     .help = "Run it before the application starts again. It holds the kind, lists the items that were sent since\n"
             "the dump, reconciles each, and lets forwarders go on:\n"
@@ -266,7 +266,7 @@ const struct cli_command command_outbox_restored = {
             "If it is interrupted, run it again; the kind stays paused until then.\n"
             "A copy whose original is still forwarded is refused; finding that out can take 15 s.\n"
             "Needs a forwarder's privileges, and read access to the coordinator's database.\n",
-    .examples = "$ leasectl outbox restored files --app-database mysql://shop@db/shop --actor ann --reason restore -o "
+    .examples = "$ leasectl outbox restored files --actor ann --reason restore -o "
                 "jsonl > ran\n"
                 "  settles the rows, and keeps the whole list\n",
     .options = options,

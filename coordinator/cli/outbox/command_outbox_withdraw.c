@@ -203,7 +203,7 @@ static enum cli_exit withdraw(struct outbox_action *action) {
              "have finished are not counted; the client's restore command brings back those in quarantine",
              count, begun);
     cli_note(cli,
-             "%s is paused. When the mistake is mended, 'leasectl outbox withdraw %s --requeue --app-database URL "
+             "%s is paused. When the mistake is mended, 'leasectl outbox withdraw %s --requeue "
              "--actor NAME --reason TEXT' lets the files that are left be deleted. Then run "
              "'leasectl resume %s --actor NAME --reason TEXT'",
              source->kind, source->kind, source->kind);
@@ -218,7 +218,7 @@ static enum cli_exit run(struct cli *cli) {
 
 const struct cli_command command_outbox_withdraw = {
     .name = "outbox withdraw",
-    .usage = "KIND --app-database URL [--dry-run] [--requeue|--discard] --actor NAME --reason TEXT",
+    .usage = "KIND [--dry-run] [--requeue|--discard] --actor NAME --reason TEXT",
     .summary = "withdraw all of a kind's rows whose work has not begun",
     .help = "Undoes a mistaken mass deletion. It pauses the kind, cancels its items that no worker has had, and\n"
             "lists the keys. Their rows, and all that were not sent yet, stay in the outbox but are never due. So the\n"
@@ -232,9 +232,9 @@ const struct cli_command command_outbox_withdraw = {
             "\n"
             "Needs a forwarder's privileges, and read access to the coordinator's database.\n",
     .examples =
-        "$ leasectl outbox withdraw files --app-database mysql://shop@db/shop --dry-run\n"
+        "$ leasectl outbox withdraw files --dry-run\n"
         "  lists what can still be saved\n"
-        "$ leasectl outbox withdraw files --app-database mysql://shop@db/shop --actor ann --reason 'wrong filter'\n"
+        "$ leasectl outbox withdraw files --actor ann --reason 'wrong filter'\n"
         "  saves it\n",
     .options = options,
     .words_least = 1,

@@ -59,7 +59,7 @@ enum cli_exit outbox_action_run(struct cli *cli, bool is_dry, outbox_action_fn *
     if (!read_arguments(&action, &error))
         code = cli_fail_usage(cli, &error);
     else if (cli->options.app_database == NULL)
-        code = cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
+        code = app_db_fail_unnamed(cli);
     else
         code = connect_all(&action, &error) ? act(&action) : outbox_action_fail(&action, &error);
     forget_sent(&action);

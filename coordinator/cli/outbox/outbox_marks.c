@@ -13,7 +13,7 @@
 
 static void report_restore(const char *kind, outbox_problem_fn *report, void *context) {
     struct buf command = BUF_INIT;
-    buf_appendf(&command, "leasectl outbox restored %s --app-database URL --actor NAME --reason TEXT", kind);
+    buf_appendf(&command, "leasectl outbox restored %s --actor NAME --reason TEXT", kind);
     report(context,
            &(struct app_problem){"outbox_held", kind,
                                  "this outbox has lost commits, so its database may refer to files that have been "

@@ -74,17 +74,16 @@ static void report_setting(void *context, const struct app_row *row) {
 }
 
 static void report_withdrawn(void *context, const struct app_row *row) {
-    static const char rest[] = "--app-database URL --actor NAME --reason TEXT";
+    static const char rest[] = "--actor NAME --reason TEXT";
     const struct search *search = context;
     if (strcmp(row->values[0], "0") == 0)
         return;
-    struct buf cause = BUF_INIT, safe = BUF_INIT, list = BUF_INIT, requeue = BUF_INIT, discard = BUF_INIT;
+    struct buf cause = BUF_INIT, safe = BUF_INIT, requeue = BUF_INIT, discard = BUF_INIT;
     buf_appendf(&safe, "leasectl outbox withdraw %s --requeue --dry-run", search->kind);
-    buf_appendf(&list, "%s --app-database URL", buf_text(&safe));
     buf_appendf(&requeue, "leasectl outbox withdraw %s --requeue %s", search->kind, rest);
     buf_appendf(&discard, "leasectl outbox withdraw %s --discard %s", search->kind, rest);
     struct app_problem problem = {"outbox_withdrawn", search->kind, .command = buf_text(&safe),
-                                  .choices = {{"to list their keys", buf_text(&list), NULL}}};
+                                  .choices = {{"to list their keys", buf_text(&safe), NULL}}};
     if (search->has_transfers) {
         buf_appendf(&cause,
                     "cancelled transfers (%s) are not paid; 'leasectl retry' sends one. Before you pay one by other "
@@ -107,7 +106,6 @@ static void report_withdrawn(void *context, const struct app_row *row) {
     search->report(search->context, &problem);
     buf_release(&cause);
     buf_release(&safe);
-    buf_release(&list);
     buf_release(&requeue);
     buf_release(&discard);
 }
@@ -122,7 +120,7 @@ static void report_doubts(void *context, const struct app_row *row) {
                 "files were kept at their last check (%s), such as %s. Move each file to its new name, or give its "
                 "row the old name back",
                 row->values[0], row->values[1]);
-    buf_appendf(&list, "leasectl outbox fate %s --fate kept --app-database URL", search->kind);
+    buf_appendf(&list, "leasectl outbox fate %s --fate kept", search->kind);
     /* MySQL locks each row that it reads, so its statement leaves out the purges of later days. */
     buf_appendf(&recheck, "%s AND kind = '%s' AND payload %s",
                 search->is_mysql ? "UPDATE leasehold_outbox FORCE INDEX (by_time) SET due_at = UTC_TIMESTAMP(6) "
@@ -189,7 +187,7 @@ static bool judge_status(struct app_db *db, struct search *search, const char *c
     struct app_problem refused = {"outbox_refused", search->kind, row[OUTBOX_REFUSAL],
                                   .choices = {{"to list the kinds", "leasectl kind ls", NULL},
                                               {"if the outbox is held, to see the remedies",
-                                               "leasectl stuck --problem outbox_held --app-database URL", NULL}}};
+                                               "leasectl stuck --problem outbox_held", NULL}}};
     if (row[OUTBOX_REFUSAL] != NULL)
         search->report(search->context, &refused);
     else if (late_ms > BACKLOG_MS)

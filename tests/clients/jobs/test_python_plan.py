@@ -435,7 +435,7 @@ def test_older_period__is_owed_again(job, cause):
         job.shop.query(f"DELETE FROM settled WHERE job = '{MAY}'")
         with pytest.raises(leasehold.LeaseError, match="restored"):
             job(period=since(2), ready=lambda _: False)
-        assert " --discard --app-database URL" in job.problems()[MAY]
+        assert " --discard --actor" in job.problems()[MAY]
     job.operate("start-over", "--discard", period=MAY)
     assert list(job.problems()) == [MAY]
     assert (job(period=since(2)), job.paid(MAY), job.paid()) == (Outcome.FINISHED, ALL_AT_60, ALL_AT_70)

@@ -85,7 +85,7 @@ def test_ten_times_the_history__costs_no_statement_more_than_twice_as_much(aged)
 def test_purged_day__is_counted_and_listed_and_takes_a_return(aged):
     day = aged.day - datetime.timedelta(days=405)
     period, name = f"settlement/send/{day}", f"transfers/settlement/pay/{day}/paid7"
-    assert "add --app-database" in aged.ctl("transfer", "ls", period, LEASE_APP_DATABASE=None).err
+    assert "set LEASE_APP_DATABASE_FILE" in aged.ctl("transfer", "ls", period, LEASE_APP_DATABASE=None).err
 
     def states():
         return {one["id"]: one["state"] for one in aged.ctl("transfer", "ls", period, "-o", "json").json}

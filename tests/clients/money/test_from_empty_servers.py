@@ -132,7 +132,7 @@ def test_manual__sends_and_quarantines_and_a_second_apply_changes_nothing(reques
         return run([*python(), "manage.py", *words], env=settings, cwd=folder)
 
     def shell(line):
-        line = line.replace("OWNER_URL", shlex.quote(shop.owner.url)).replace("kafka:9092", broker.brokers)
+        line = line.replace("kafka:9092", broker.brokers)
         settings = os.environ | environment("operator", LEASE_DATABASE=operator)
         return subprocess.run(
             ["sh", "-ec", line], env=settings, cwd=folder, capture_output=True, text=True, check=False
@@ -158,6 +158,9 @@ def test_manual__sends_and_quarantines_and_a_second_apply_changes_nothing(reques
         text += "[kafka]\n" + "".join(f"{party} = {name}\n" for party, name in PRINCIPALS.items())
         (folder / "leasehold.ini").write_text(text)
         (folder / "admin.properties").touch()
+        for name, login in (("owner.url", shop.owner), ("app.url", forwarder)):
+            (folder / name).touch(0o600)
+            (folder / name).write_text(login.url + "\n")
 
         done = shell(snippet("setup-file.md", "acls"))
         assert done.returncode == YES, done
@@ -168,7 +171,7 @@ def test_manual__sends_and_quarantines_and_a_second_apply_changes_nothing(reques
         if shop.is_mysql:
             shop.run_as_administrator((folder / snippet("setup-file.md", "administrator").split()[-1]).read_text())
         children = [
-            start("forwarder", forward.replace("APP_URL", forwarder.url).split(), "forwarder"),
+            start("forwarder", forward.split(), "forwarder"),
             start(
                 "workers",
                 [*python(), *snippet("cleanup-django.md", "workers").split()[1:]],

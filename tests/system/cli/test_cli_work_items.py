@@ -140,7 +140,7 @@ def test_a_filter_cancels_running_work_only_on_request(stage: Stage, ctl: Leasec
 
 def test_stuck_says_that_it_has_not_checked_an_outbox(stage: Stage, ctl: Leasectl) -> None:
     done = ctl("stuck", *JSON, LEASE_DATABASE=stage.place.database.conninfo).check(YES)
-    assert "--app-database" in done.err or done.json  # the shared server may have a problem
+    assert "in the coordinator" in done.err or done.json  # the shared server may have a problem
 
 
 def test_stuck_dates_a_case_from_the_expiry(stage: Stage, ctl: Leasectl) -> None:

@@ -188,7 +188,7 @@ def test_stuck__prints_each_choice_under_its_problem(reader):
         "and no rate or formula has changed since; the job's discard must undo all its writes; "
         "this DESTROYS the period's output, "
         "at the job's next call:",
-        "leasectl start-over settlement/fees/4 --discard --app-database URL" + WHO,
+        "leasectl start-over settlement/fees/4 --discard" + WHO,
     ]
 
 
@@ -197,4 +197,4 @@ def test_stuck__lists_all_of_one_problem(reader):
     assert [(row["problem"], row["count"]) for row in rows] == [("failed", 6)] * 6
     assert rows[-1]["subject"] == "settlement/pay/outside_chunks"
     assert "--types" in reader("stuck", "--problem", "faild").check(USAGE).err
-    assert "--app-database" in reader("stuck", "--problem", "outbox_setting").check(USAGE).err
+    assert "LEASE_APP_DATABASE_FILE" in reader("stuck", "--problem", "outbox_setting").check(USAGE).err

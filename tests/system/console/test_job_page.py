@@ -158,7 +158,7 @@ def test_leasectl_and_the_api__give_the_same_periods_and_attempts(stage, console
 
 def test_jobs__give_the_whole_command_of_each_choice(stage):
     (blocked,) = [row for row in stage.place.ctl_json("jobs") if row["lease"] == "fees/2026-05"]
-    close = "leasectl close settlement/fees/2026-05 --paid-elsewhere --app-database URL --actor NAME --reason TEXT"
+    close = "leasectl close settlement/fees/2026-05 --paid-elsewhere --actor NAME --reason TEXT"
     assert blocked["choices"][0]["command"] == close and close in blocked["last_error"]
 
 

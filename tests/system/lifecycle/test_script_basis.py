@@ -166,7 +166,7 @@ def test_watch__refuses_what_it_cannot_use(stage, tmp_path):
     query.write_text(" \n")
     assert "one query" in ctl(*words).check(USAGE).err
     query.write_text("SELECT 1")
-    assert "--app-database" in ctl(*words).check(USAGE).err
+    assert "LEASE_APP_DATABASE_FILE" in ctl(*words).check(USAGE).err
     assert ctl(*words, LEASE_APP_DATABASE=f"host={tmp_path}").check(UNAVAILABLE).out == ""
 
 

@@ -434,7 +434,7 @@ def test_install__does_not_stop_a_subscriber_of_all_tables(leasectl):
 
 
 def test_install__needs_a_database(leasectl):
-    assert "--app-database" in leasectl("outbox", "install").check(CONFIGURATION).err
+    assert "LEASE_APP_DATABASE_FILE" in leasectl("outbox", "install").check(CONFIGURATION).err
 
 
 def test_roles__the_application_enqueues_and_the_keeper_forwards(request, leasectl):

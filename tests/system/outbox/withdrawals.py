@@ -42,7 +42,7 @@ def check_withdrawal(place, app, client, count, has_bundles):
     assert app.keys("serial IS NULL AND due_at > '5000-01-01'") == saved
     assert stuck(place, app)["outbox_withdrawn"]["detail"].startswith(f"{len(saved)} rows")
     assert (
-        f"outbox withdraw {kind} --dry-run --app-database URL"
+        f"outbox withdraw {kind} --dry-run"
         in next(row for row in place.ctl_json("stuck") if (row["problem"], row["subject"]) == ("paused", kind))[
             "detail"
         ]

@@ -9,5 +9,5 @@ SELECT kind AS subject, CASE WHEN NOT is_allowed THEN first_at END AS since,
                THEN lease.choice('if its database was moved, and the original is gone', 'leasectl outbox allow --move ' || target,
                                  'the original''s files, or sends its transfers twice, if this is only a copy')
                ELSE '[]' END AS choices
-  FROM lease.outbox_sources, LATERAL (SELECT kind || ' --app-database URL --actor NAME --reason TEXT') AS t (target)
+  FROM lease.outbox_sources, LATERAL (SELECT kind || ' --actor NAME --reason TEXT') AS t (target)
  WHERE problem NOT IN ('waiting', 'unadopted') AND seen_at > statement_timestamp() - interval '1 minute' ORDER BY 2, 1

@@ -3,12 +3,12 @@ SELECT k.kind AS subject, t.at AS since,
        CASE k.pause_cause WHEN 'restore' THEN 'leasectl outbox restored --help' ELSE 'leasectl resume ' || k.kind END AS command,
        CASE WHEN k.pause_cause = 'restore' THEN
               lease.choice('if the command that has paused it no longer runs, to complete it, with the same options',
-                           format('leasectl outbox restored %s --app-database URL --actor NAME --reason TEXT', k.kind))
+                           format('leasectl outbox restored %s --actor NAME --reason TEXT', k.kind))
             WHEN EXISTS (SELECT FROM lease.releases AS r WHERE r.sends = k.kind) THEN
               lease.choice('to send the transfers that wait', format('leasectl resume %s --actor NAME --reason TEXT', k.kind))
             WHEN has_outbox THEN
               lease.choice('if files were deleted by mistake, to list those that can be saved',
-                           format('leasectl outbox withdraw %s --dry-run --app-database URL', k.kind))
+                           format('leasectl outbox withdraw %s --dry-run', k.kind))
               || lease.choice('if all that wait should be deleted', format('leasectl resume %s --actor NAME --reason TEXT', k.kind),
                               'the files that wait in the queue')
             ELSE lease.choice('to grant them again', format('leasectl resume %s --actor NAME --reason TEXT', k.kind))

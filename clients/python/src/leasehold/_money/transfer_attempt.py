@@ -210,7 +210,7 @@ class TransferAttempt:
             self._reason_to_wait = messages.RECEIPT_UNUSABLE(call.function.value, error.args[0])
             return self._after(call, answer, self._reason_to_wait)
         self._reason_to_wait = (
-            f"{self._failed_call}; until the next attempt, 'leasectl transfer ls' with --app-database has the message"
+            f"{self._failed_call}; until the next attempt, 'leasectl transfer ls' has the message"
         )
         return self._after(call, answer, _detail_of(error))
 

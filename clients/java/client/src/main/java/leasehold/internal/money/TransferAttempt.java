@@ -368,7 +368,7 @@ public final class TransferAttempt {
         String function = step.call().name().toLowerCase(Locale.ROOT);
         failedCall = function + " raised " + error.getClass().getSimpleName() + place;
         reasonToWait = failedCall
-                + "; until the next attempt, 'leasectl transfer ls' with --app-database has the message";
+                + "; until the next attempt, 'leasectl transfer ls' has the message";
         TransferStep next = decision.after(step, answer, detailOf(error));
         if (error instanceof InterruptedException) {
             // The record is written first, because a pool lends no connection to an interrupted thread.
