@@ -18,8 +18,6 @@ struct token_keys {
     EVP_MAC *hmac;
     EVP_MAC_CTX *current;
     EVP_MAC_CTX *previous; /* NULL: none */
-    /* Both keys behind a byte order mark. Release 0.1.0 took a key file's mark for part of the key, and its tokens stay valid. */
-    EVP_MAC_CTX *marked[2];
 };
 
 static EVP_MAC_CTX *keyed_context(EVP_MAC *hmac, const void *key, size_t size) {
@@ -31,16 +29,6 @@ static EVP_MAC_CTX *keyed_context(EVP_MAC *hmac, const void *key, size_t size) {
         return context;
     EVP_MAC_CTX_free(context);
     return NULL;
-}
-
-static EVP_MAC_CTX *marked_context(EVP_MAC *hmac, const void *key, size_t size) {
-    struct buf marked = BUF_INIT;
-    buf_append_text(&marked, UTF8_BYTE_ORDER_MARK);
-    buf_append(&marked, key, size);
-    EVP_MAC_CTX *context = memory_or_exit(keyed_context(hmac, marked.data, marked.size));
-    token_wipe(marked.data, marked.size);
-    buf_release(&marked);
-    return context;
 }
 
 bool token_keys_new(const void *current, size_t current_size, const void *previous, size_t previous_size,
@@ -62,8 +50,6 @@ bool token_keys_new(const void *current, size_t current_size, const void *previo
         token_keys_free(keys);
         return error_set(error, ERROR_FATAL, "token_hmac", "the crypto library offers no HMAC-SHA256");
     }
-    keys->marked[0] = marked_context(keys->hmac, current, current_size);
-    keys->marked[1] = previous != NULL ? marked_context(keys->hmac, previous, previous_size) : NULL;
     *ret_keys = keys;
     return true;
 }
@@ -73,8 +59,6 @@ void token_keys_free(struct token_keys *keys) {
         return;
     EVP_MAC_CTX_free(keys->current); /* wipes its key */
     EVP_MAC_CTX_free(keys->previous);
-    EVP_MAC_CTX_free(keys->marked[0]);
-    EVP_MAC_CTX_free(keys->marked[1]);
     EVP_MAC_free(keys->hmac);
     free(keys);
 }
@@ -127,7 +111,7 @@ bool token_fits(const struct token_keys *keys, const struct claim_id *claim_id, 
     memcpy(sent, text, size < sizeof sent ? size : sizeof sent - 1);
 
     char right[LEASE_TOKEN_TEXT_SIZE];
-    const EVP_MAC_CTX *accepted[] = {keys->current, keys->previous, keys->marked[0], keys->marked[1]};
+    const EVP_MAC_CTX *accepted[] = {keys->current, keys->previous};
     bool fits = false;
     for (size_t i = 0; i < sizeof accepted / sizeof(EVP_MAC_CTX *) && !fits; i++) {
         if (accepted[i] == NULL)

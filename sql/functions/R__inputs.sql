@@ -18,9 +18,7 @@ BEGIN
   IF pg_try_advisory_xact_lock(1279611205, 30) THEN
     WITH attended AS MATERIALIZED (   -- three reports in a row may be late
            SELECT u.topic, u.partition FROM lease.attendance a, unnest(a.topics, a.partitions) u (topic, partition)
-            WHERE a.at > v_at - interval '15 seconds'
-           UNION   -- a coordinator of a release up to 0.5.0 makes no such reports
-           SELECT p.topic, p.partition FROM lease.partition p WHERE p.owner NOT IN (SELECT a.instance FROM lease.attendance a)),
+            WHERE a.at > v_at - interval '15 seconds'),
          waiting AS MATERIALIZED (
            SELECT u.topic, u.partition, p.next_offset, CASE WHEN a.topic IS NULL THEN 'no_owner' ELSE 'no_progress' END AS problem
              FROM unnest(p_topics, p_partitions, p_ends) u (topic, partition, end_offset)
@@ -62,7 +60,7 @@ BEGIN
   ON CONFLICT (instance) DO UPDATE SET at = v_at, topics = p_topics, partitions = p_partitions;
   DELETE FROM lease.attendance a WHERE a.instance = ANY (ARRAY(
     SELECT x.instance FROM lease.attendance x
-     WHERE x.at < v_at - interval '1 hour' AND x.instance NOT IN (SELECT p.owner FROM lease.partition p) FOR UPDATE SKIP LOCKED));
+     WHERE x.at < v_at - interval '1 hour' FOR UPDATE SKIP LOCKED));
   RETURN QUERY SELECT w.topic, w.partition, w.problem <> 'no_owner'
                  FROM lease.setting s, lease.waiting_input w LEFT JOIN lease.partitions p USING (topic, partition)
                 WHERE w.seen_at > v_at - interval '30 seconds' AND w.next_offset IS NOT DISTINCT FROM p.next_offset

@@ -32,20 +32,17 @@ END
 $$;
 
 -- The next p_limit names in one state, or of the purged ones, after the given name. no: their order.
--- is_urgent: it has had a holder that is stale now, or may soon be.
 CREATE OR REPLACE FUNCTION lease.names_to_rebuild(p_state text, p_kind text, p_lease text, p_limit int)
-RETURNS TABLE (kind text, lease text, is_urgent boolean, no bigint)
+RETURNS TABLE (kind text, lease text, no bigint)
 LANGUAGE plpgsql STABLE SET plan_cache_mode = force_custom_plan SET enable_sort = off SET jit = off AS $$
 BEGIN
   IF p_state = 'purged' THEN
     RETURN QUERY SELECT q.*, row_number() OVER ()
-                   FROM (SELECT n.kind, n.lease, false FROM lease.purged_name n WHERE (n.lease, n.kind) > (p_lease, p_kind)
+                   FROM (SELECT n.kind, n.lease FROM lease.purged_name n WHERE (n.lease, n.kind) > (p_lease, p_kind)
                           ORDER BY n.lease, n.kind LIMIT p_limit) q;
   ELSE
     RETURN QUERY SELECT q.*, row_number() OVER ()
-                   FROM (SELECT l.kind, l.lease,
-                                (l.fence IS NOT NULL AND l.state <> 'finished' OR l.attempt > 1 OR l.generation > 1) IS TRUE
-                           FROM lease.lease l WHERE l.state = p_state AND (l.kind, l.lease) > (p_kind, p_lease)
+                   FROM (SELECT l.kind, l.lease FROM lease.lease l WHERE l.state = p_state AND (l.kind, l.lease) > (p_kind, p_lease)
                           ORDER BY l.kind, l.lease LIMIT p_limit) q;
   END IF;
 END
@@ -59,9 +56,7 @@ RETURNS TABLE (last_number bigint, is_last boolean)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 #variable_conflict use_column
 DECLARE
-  -- Gates of releases up to 0.5.0 do not wait for the end. So a first pass, which is quick, writes only the urgent leases.
-  states constant text[] := '{held,free,failed,dead,cancelled,ready,finished}'::text[];
-  phases constant text[] := states || states || ARRAY['purged'];
+  phases constant text[] := '{held,free,failed,dead,cancelled,ready,finished,purged}'::text[];
   pages_max constant int := 25;   -- of p_limit names, so that a call takes a fraction of a second
   r lease.state_rebuild;
   v_kinds text[] := '{}'::text[];
@@ -83,8 +78,7 @@ BEGIN
   END IF;
   FOR page IN 1 .. pages_max LOOP
     EXIT WHEN r.phase > cardinality(phases) OR cardinality(v_leases) >= p_limit;
-    SELECT array_agg(n.kind ORDER BY n.no) FILTER (WHERE n.is_urgent = (r.phase <= cardinality(states))) AS kinds,
-           array_agg(n.lease ORDER BY n.no) FILTER (WHERE n.is_urgent = (r.phase <= cardinality(states))) AS leases,
+    SELECT array_agg(n.kind ORDER BY n.no) AS kinds, array_agg(n.lease ORDER BY n.no) AS leases,
            min(n.kind) FILTER (WHERE n.no = p_limit) AS last_kind, min(n.lease) FILTER (WHERE n.no = p_limit) AS last_lease
       INTO v_page FROM lease.names_to_rebuild(phases[r.phase], r.after_kind, r.after_lease, p_limit) n;
     v_kinds := v_kinds || v_page.kinds;

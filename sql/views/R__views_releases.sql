@@ -178,7 +178,7 @@ COMMENT ON VIEW lease.transfer_counts IS 'How the transfers of each released per
 CREATE OR REPLACE VIEW lease.dead_transfers AS
   SELECT l.kind, l.lease, (l.health).code, l.ended_at AS since,
          (SELECT p.payment - 1 FROM lease.transfer_payment p WHERE p.lease = l.lease AND p.kind = l.kind AND p.is_disputed) AS disputed_payment,
-         -- A Sender of an earlier release reports no amount, so only its reason is certain.
+         -- A transfer from release 0.7.0 or earlier has no stored amount, so only its reason is certain.
          CASE WHEN coalesce((SELECT p.amount FROM lease.transfer_payment p WHERE p.lease = l.lease AND p.kind = l.kind), l.payload ->> 'amount') LIKE '-%'
               THEN (SELECT lease.finding_in(e.error) = 'amount_negative' FROM lease.errors e
                      WHERE e.lease = l.lease AND e.kind = l.kind ORDER BY e.number DESC LIMIT 1) END IS TRUE AS is_negative,

@@ -14,8 +14,7 @@ CREATE OR REPLACE VIEW lease.periods AS
   SELECT k.kind, k.lease, k.job, CASE WHEN starts_with(k.lease, k.job || '/') THEN substr(k.lease, length(k.job) + 2) ELSE k.lease END AS period,
          CASE WHEN h.state = 'held' THEN 'running'
               WHEN p.problem IN ('blocked', 'late_change', 'doubted', 'refused')   -- unless it is a copy that is blocked
-               AND (h.state = 'finished' AND (p.code = 'finished_in_copy'   -- clients of 0.6.0 send no code
-                    OR starts_with(r.cause, 'it has finished in the database '))) IS NOT TRUE THEN p.problem
+               AND (h.state = 'finished' AND p.code = 'finished_in_copy') IS NOT TRUE THEN p.problem
               WHEN (h.result ? 'transfers') IS TRUE AND s.needs_operator IS NOT NULL THEN 'sending'
               WHEN h.state = 'cancelled' AND h.code IN ('paid_elsewhere', 'abandoned') THEN 'closed'
               WHEN h.state = 'cancelled' AND h.code = 'starting_over' THEN 'unfinished'

@@ -254,9 +254,9 @@ def test_large_state__is_continued_by_successors_while_commands_are_decided(smal
     assert found.code == 0, found
 
 
-@pytest.mark.parametrize("commit", release.since("0.1.0"))
-def test_released_gate__judges_rightly_on_a_rebuilt_topic(small_place, stack, commit):
-    source, build, program = release.source(commit), release.build(commit), f"{small_place.folder}/gate_process"
+def test_released_gate__judges_rightly_on_a_rebuilt_topic(small_place, stack):
+    source, build = release.source(release.LATEST), release.build(release.LATEST)
+    program = f"{small_place.folder}/gate_process"
     libraries = run(["pkg-config", "--libs", "rdkafka", "libcrypto", "jansson", "zlib"]).split()
     main, library = next(source.glob("tests/*/gate_process.c")), build / "common/liblease_common.a"
     run(["cc", "-w", "-D_GNU_SOURCE", "-I", source, main, library, *libraries, "-o", program])

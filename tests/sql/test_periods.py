@@ -9,7 +9,6 @@ from rules import command, moment, resolve, start
 pytestmark = pytest.mark.default
 
 JUNE, JULY = "pay/06", "pay/07"
-SENTENCE = "its rows changed after an earlier attempt; discard that output, then start it afresh"
 
 
 def period(name=JUNE, **fields):
@@ -166,7 +165,7 @@ def test_progress__is_the_latest_and_survives_an_expiry(lane):
 
 @pytest.mark.parametrize(
     ("sent", "code"),
-    [({"code": "blocked"}, "blocked"), ({"code": "of_a_later_release"}, None), ({"why": SENTENCE}, "basis_changed")],
+    [({"code": "blocked"}, "blocked"), ({"code": "of_a_later_release"}, None)],
 )
 def test_code__is_kept_if_known(lane, sent, code):
     assert lane.outcomes({**lane.grant_of(period()).fails(), **sent}) == "failed"

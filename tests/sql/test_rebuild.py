@@ -59,7 +59,7 @@ def test_rebuild__says_of_each_lease_what_its_last_record_said(lane, limit):
     rebuild(lane, limit)
     assert last_records(lane, True) == last_records(lane, False)
     names = [row["subject"] for row in lane.journal() if row["reason"] == "rebuilt"]
-    assert names == ["held", "b", "e", "f", "c", "dead", "d", "later", "retried", "waiting", "done", "a"]
+    assert names == ["held", "b", "e", "f", "c", "dead", "d", "later", "waiting", "done", "a", "retried"]
 
 
 @pytest.mark.parametrize("expire_state", [True, False])

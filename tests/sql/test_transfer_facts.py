@@ -41,9 +41,9 @@ def restored(lane):
 
 
 @pytest.mark.parametrize("verb", ["cancel", "dismiss"])
-def test_stop_of_a_held_transfer__keeps_it_from_a_sender_of_an_earlier_release(lane, verb):
+def test_stop_of_a_held_transfer__keeps_the_outbox_from_requesting_it(lane, verb):
     forward(lane)
-    attempt(lane, "fail", code="held")
+    attempt(lane, "fail", {"state": "held", "amount": "70", "payment": 1}, code="held")
     assert operate(lane, verb) in ("cancelled", "dismissed")
     assert [forward(lane), forward(lane, PAYLOAD | {"amount": "0"})] == ["not_begun", "final"]
     assert operate(lane, "dismiss", verdict="requeue") == "dismissed"
@@ -140,7 +140,7 @@ def test_hold__counts_as_resting_and_workers_are_told_of_its_stop(lane):
         return lane.value("SELECT basis -> 'stopped' FROM lease.journal ORDER BY number DESC LIMIT 1")
 
     forward(lane)
-    attempt(lane, "fail", code="held")
+    attempt(lane, "fail", {"state": "held", "amount": "70", "payment": 1}, code="held")
     assert (lane.query("SELECT condition, count FROM lease.lease_counts"), stopped(0)) == ([("resting", 1)], [])
     operate(lane, "cancel")
     assert (stopped(1200), stopped(3600)) == ([NAME], [])

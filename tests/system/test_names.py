@@ -132,7 +132,7 @@ def test_a_worker_deletes_the_named_files_and_no_other(version, stage, files):
     for number, name in enumerate(names):
         store(files, name, f"ann/{version} {number} " + "표" * (75 if version == "current" else 1))
     kept = names.pop(1)
-    place = stage.place if version == "current" else release.view_of(stage.place)
+    place = stage.place if version == "current" else release.view_of(stage.place, release.LATEST)
     worker = LeaseWorker(place, "청소 1" if version == "current" else "old", "cleanup", files).start()
     try:
         for name in names:

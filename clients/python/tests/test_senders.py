@@ -94,17 +94,12 @@ def test_record_that_changes_during_the_call__is_not_overwritten(released):
     assert stored(released, "state") == ["undecided"] and "another has changed the record" in reason(released)
 
 
-def test_table_of_an_earlier_release__sends_but_refuses_what_needs_its_newer_columns(released):
+def test_table_of_an_earlier_release__is_refused_and_nothing_is_sent(released):
     drop_newer_columns(released)
-    assert released.send(keys_last=600) == "" and reason(released).endswith("[record_outdated]")
-    assert released.send() == "ann=70"
-    for reference in (REFERENCE, None):
-        with pytest.raises(leasehold.LeaseError, match="a return needs the newer columns"):
-            released.notice(reference, "r-1")
-    released.start_over()
-    released.seal("ann 70", currency="currency")
-    with pytest.raises(leasehold.LeaseError, match="a seal's currency needs the newer columns"):
-        released.release()
+    assert released.send() == "" and reason(released).endswith("run 'leasectl apply' as its owner [record_outdated]")
+    for call in (released.release, lambda: released.notice(REFERENCE, "r-1"), lambda: released.notice(None, "r-1")):
+        with pytest.raises(leasehold.LeaseError, match="record_outdated"):
+            call()
 
 
 @pytest.mark.parametrize("receipt", [None, " "])
@@ -172,7 +167,7 @@ def test_coordinator__gets_the_record_of_a_later_payment_without_its_texts(relea
     failures = released.listen("fail")
     released.send(refuse)
     assert failures[-1]["transfer"] == {"state": "refused", "amount": "70", "payment": 2, "key_number": 0}
-    assert (failures[-1]["payment"], reason(released)) == (2, "refused, and nothing was paid [transfer_refused]")
+    assert reason(released) == "refused, and nothing was paid [transfer_refused]"
 
 
 def test_notice__may_name_a_later_payment(released):
@@ -277,12 +272,6 @@ def test_payee_who_was_paid_in_another_currency__is_not_paid_even_after_a_restor
     for _ in range(2):
         assert released.send(find=lambda _: None) == "ann=70"
     assert released.query(of_dollars)[0][0] == "undecided"
-
-
-def test_release__adds_no_table_to_those_of_an_earlier_release(released):
-    released.query("DROP TABLE leasehold_test_return")
-    released.release()
-    assert released.query("SELECT 1 FROM sqlite_master WHERE name = 'leasehold_test_return'") == []
 
 
 def test_retry_during_a_redo__is_enqueued_again_with_its_own_amount(released):

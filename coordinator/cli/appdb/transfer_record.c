@@ -23,31 +23,16 @@ static bool split(const char *reference, struct buf *run, const char **ret_payee
     return true;
 }
 
-/* A statement has what only newer tables allow in comments that begin with this. */
-#define NEWER "/*new "
-
-/* For a table of release 0.6.0, it runs the statement without those parts, and with `older_count` parameters. */
-static bool query_any_age(struct app_db *db, const char *name, const char *const *parameters, size_t count,
-                          size_t older_count, const struct app_reader *reader, struct error *error) {
-    struct buf sql = BUF_INIT;
-    const char *at = cli_query(name);
-    for (const char *part; (part = strstr(at, NEWER)) != NULL; at += strlen("*/")) {
-        buf_append(&sql, at, (size_t)(part - at));
-        part += strlen(NEWER);
-        at = strstr(part, "*/");
-        buf_append(&sql, part, (size_t)(at - part));
-    }
-    buf_append_text(&sql, at);
-    bool is_ok = app_job_query(db, buf_text(&sql), parameters, count, reader, error);
-    buf_release(&sql);
-    if (is_ok || (strcmp(error->code, "42703") != 0 && strcmp(error->code, "42S22") != 0))
-        return is_ok;
-    for (at = cli_query(name); strstr(at, NEWER) != NULL; at = strstr(at, "*/") + strlen("*/"))
-        buf_append(&sql, at, (size_t)(strstr(at, NEWER) - at));
-    buf_append_text(&sql, at);
-    is_ok = app_job_query(db, buf_text(&sql), parameters, older_count, reader, error);
-    buf_release(&sql);
-    return is_ok;
+/* Runs a statement that needs the columns which `leasectl apply` adds to the table of an older release. */
+static bool query_record(struct app_db *db, const char *name, const char *const *parameters, size_t count,
+                         const struct app_reader *reader, struct error *error) {
+    if (app_job_query(db, cli_query(name), parameters, count, reader, error))
+        return true;
+    if (strcmp(error->code, "42703") == 0 || strcmp(error->code, "42S22") == 0)
+        return error_set(error, ERROR_FATAL, "record_outdated",
+                         "leasehold_transfer is from an older release: run 'leasectl apply' as its owner "
+                         "[record_outdated]");
+    return false;
 }
 
 static void keep_row(void *context, const struct app_row *row) {
@@ -55,7 +40,6 @@ static void keep_row(void *context, const struct app_row *row) {
     struct buf *const texts[] = {&record->state,   &record->amount,  &record->due,        &record->receipt,
                                  &record->detail,  &record->seal,    &record->key_number, &record->verdict,
                                  &record->payment, &record->currency};
-    record->is_outdated = row->count < sizeof texts / sizeof *texts;
     for (size_t i = 0; i < row->count; i++)
         buf_append_text(texts[i], row->values[i] != NULL ? row->values[i] : "");
 }
@@ -66,8 +50,8 @@ bool transfer_record_read(struct app_db *db, const char *reference, struct trans
     const char *payee = NULL;
     transfer_record_release(record);
     bool is_ok = split(reference, &run, &payee, error) &&
-                 query_any_age(db, "appdb/transfer_read", (const char *const[]){buf_text(&run), payee}, 2, 2,
-                               &(struct app_reader){keep_row, record}, error);
+                 query_record(db, "appdb/transfer_read", (const char *const[]){buf_text(&run), payee}, 2,
+                              &(struct app_reader){keep_row, record}, error);
     buf_release(&run);
     return is_ok;
 }
@@ -176,7 +160,7 @@ bool transfer_record_resolve(struct app_db *db, const char *reference, const str
     const char *const values[] = {buf_text(&run),           payee,          answer->state,
                                   answer->receipt,          answer->who,    answer->amount,
                                   buf_text(&record->state), answer->verdict};
-    is_ok = is_ok && query_any_age(db, "appdb/transfer_resolve", values, 8, 7, NULL, error);
+    is_ok = is_ok && query_record(db, "appdb/transfer_resolve", values, 8, NULL, error);
     buf_release(&run);
     return is_ok;
 }
@@ -199,15 +183,15 @@ bool transfer_record_pay(struct app_db *db, const char *reference, const struct 
     const char *payee = NULL;
     bool is_new = record->state.size == 0;
     bool is_ok = split(reference, &run, &payee, error) &&
-                 query_any_age(db, is_new ? "appdb/transfer_paid_new" : "appdb/transfer_paid",
-                               (const char *const[]){buf_text(&run), payee, buf_text(&record->due), receipt, who,
-                                                     is_new ? currency : buf_text(&record->state)},
-                               6, is_new ? 5 : 6, NULL, error);
+                 query_record(db, is_new ? "appdb/transfer_paid_new" : "appdb/transfer_paid",
+                              (const char *const[]){buf_text(&run), payee, buf_text(&record->due), receipt, who,
+                                                    is_new ? currency : buf_text(&record->state)},
+                              6, NULL, error);
     buf_release(&run);
     return is_ok;
 }
 
-/* Release 0.6.0 has said it only in the detail. */
+/* A record that release 0.6.0 wrote says it only in its detail. */
 bool transfer_record_is_paid_elsewhere(const struct transfer_record *record) {
     return strcmp(buf_text(&record->state), "confirmed") == 0 &&
            (strcmp(buf_text(&record->verdict), "paid_elsewhere") == 0 ||
@@ -303,8 +287,8 @@ bool transfer_record_read_many(struct app_db *db, const char *const *references,
             buf_json_string(&payees, payee, strlen(payee));
         }
         buf_append_byte(&payees, ']');
-        is_ok = query_any_age(db, query, (const char *const[]){buf_text(&run), buf_text(&payees)}, 2, 2,
-                              &(struct app_reader){keep_numbered_row, records + first}, error);
+        is_ok = query_record(db, query, (const char *const[]){buf_text(&run), buf_text(&payees)}, 2,
+                             &(struct app_reader){keep_numbered_row, records + first}, error);
         buf_release(&run);
         buf_release(&payees);
     }
@@ -362,7 +346,7 @@ bool transfer_record_write_rows(struct app_db *db, struct buf *rows, struct erro
     if (rows->size == 0)
         return true;
     buf_append_byte(rows, ']');
-    return query_any_age(db, name, (const char *const[]){buf_text(rows)}, 1, 1, NULL, error);
+    return query_record(db, name, (const char *const[]){buf_text(rows)}, 1, NULL, error);
 }
 
 static bool add_records(struct app_db *db, const char *amounts, struct error *error) {
@@ -376,7 +360,7 @@ bool transfer_record_doubt_all(struct app_db *db, int64_t since_us, struct error
                                   LOG_N(since_us / 1000000)};
     return app_job_query(db, cli_query("appdb/transfer_take_due"), NULL, 0, NULL, error) &&
            add_records(db, "positive", error) &&
-           query_any_age(db, "appdb/transfer_doubt_recorded", values, 3, 2, NULL, error);
+           query_record(db, "appdb/transfer_doubt_recorded", values, 3, NULL, error);
 }
 
 bool transfer_record_keep_stops(struct app_db *db, struct error *error) {
@@ -392,6 +376,6 @@ bool transfer_record_keep_stops(struct app_db *db, struct error *error) {
 }
 
 bool transfer_record_find_perhaps_booked(struct app_db *db, const struct app_reader *reader, struct error *error) {
-    bool is_ok = query_any_age(db, "appdb/transfer_perhaps_booked", NULL, 0, 0, reader, error);
+    bool is_ok = query_record(db, "appdb/transfer_perhaps_booked", NULL, 0, reader, error);
     return is_ok || strcmp(error->code, "42P01") == 0; /* The application sends no transfers. */
 }

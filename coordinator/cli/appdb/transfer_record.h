@@ -8,10 +8,9 @@
  */
 #define TRANSFER_SENDS_MAX "25"
 
-/* What is known of one transfer. A text is empty if there is none, as the last three are in a table of 0.6.0. */
+/* What is known of one transfer. A text is empty if there is none. */
 struct transfer_record {
     struct buf state, amount, due, receipt, detail, seal, key_number, verdict, payment, currency;
-    bool is_outdated;
 };
 
 /* `reference` is the item's name: KIND/JOB/PERIOD/PAYEE. It replaces what `record` had. */

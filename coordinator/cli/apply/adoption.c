@@ -43,7 +43,7 @@ static bool look_at_outbox(struct db *coordinator, struct app_db *db, struct ado
     for (size_t at = 0; is_ok && at < kinds.size; at += strlen(kinds.data + at) + 1) {
         struct outbox_source source = {0};
         snprintf(source.kind, sizeof source.kind, "%s", kinds.data + at);
-        is_ok = outbox_source_identify(&source, db, true, error) &&
+        is_ok = outbox_source_identify(&source, db, error) &&
                 outbox_db_has_transfers(db, source.kind, &has_transfers, error) &&
                 compare(coordinator, &source, has_transfers, adoption, error);
         memcpy(adoption->place, source.place, sizeof adoption->place);

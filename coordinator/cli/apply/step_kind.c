@@ -90,7 +90,7 @@ bool step_kind_find_owner(struct plan *plan, struct step *step, struct buf *owne
     struct error error;
     bool is_named = false;
     if (!outbox_db_is_named(plan->db, &is_named, &error) ||
-        (is_named && !outbox_source_identify(&source, plan->db, true, &error))) {
+        (is_named && !outbox_source_identify(&source, plan->db, &error))) {
         if (!app_db_is_unavailable(&error) && strcmp(error.code, "no_outbox") != 0)
             return step_fail_with(plan, step, &error);
         snprintf(source.place, sizeof source.place, "%s", strcmp(error.code, "42501") == 0 ? "?" : "");

@@ -246,9 +246,6 @@ static enum cli_exit pay_elsewhere(struct cli *cli, struct verdict *verdict) {
 static enum cli_exit check_return(struct cli *cli, const struct verdict *verdict) {
     const struct transfer_record *record = &verdict->record;
     long present = transfer_record_get_payment(record);
-    if (record->is_outdated)
-        return cli_fail(cli, CLI_CONFIGURATION, "run 'leasectl apply' as the table's owner",
-                        "a return needs the newer columns of leasehold_transfer [record_outdated]");
     if (verdict->payment < present)
         return cli_fail(cli, CLI_NO, "if the bank has returned a later one too, give its number as --payment",
                         "payment %" PRId64 " of %s is recorded as returned already", verdict->payment,

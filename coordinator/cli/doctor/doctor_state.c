@@ -4,8 +4,7 @@
 
 enum { REQUEST_MS = 5000 };
 
-static const char gates_advice[] = "a running coordinator rebuilds it. Until then, keep topic gates of release 0.5.0 "
-                                   "or older stopped, because they would admit stale fences";
+static const char gates_advice[] = "a running coordinator rebuilds it. Until then, topic gates admit nothing";
 
 static bool has_empty_partition(const struct state_topic *found, const struct output_topic *topic) {
     for (int32_t i = 0; i < topic->count; i++)

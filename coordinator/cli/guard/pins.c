@@ -21,20 +21,23 @@ static void keep_guard(void *context, const struct app_row *row) {
 }
 
 static void keep_type(void *context, const struct app_row *row) {
-    enum { TYPE, NEEDS_PIN, GUARD }; /* release 0.3.0 lacks the last */
+    enum { TYPE, NEEDS_PIN, GUARD };
     struct pins_type *found = context;
-    if (strcmp(row->values[TYPE], found->type) != 0)
+    found->is_outdated = row->count <= GUARD;
+    if (found->is_outdated || strcmp(row->values[TYPE], found->type) != 0)
         return;
     found->guard = strchr("1t", row->values[NEEDS_PIN][0]) != NULL ? PINS_NEEDED : PINS_COORDINATED;
-    snprintf(found->name, sizeof found->name, "%s", row->values[row->count > GUARD ? GUARD : TYPE]);
+    snprintf(found->name, sizeof found->name, "%s", row->values[GUARD]);
 }
 
 /* As a stream, because that has the login's own search_path. */
 bool pins_find_guard(struct app_db *db, const char *type, struct pins_type *ret_type, struct error *error) {
     *ret_type = (struct pins_type){.type = type, .guard = PINS_UNGUARDED};
-    return app_db_stream(db, "SELECT * FROM lease_guard.types", true, &(struct app_reader){keep_type, ret_type},
-                         error) ||
-           lacks_guard(error);
+    if (!app_db_stream(db, "SELECT * FROM lease_guard.types", true, &(struct app_reader){keep_type, ret_type}, error))
+        return lacks_guard(error);
+    return !ret_type->is_outdated ||
+           error_set(error, ERROR_FATAL, "record_outdated",
+                     "lease_guard is from an older release: run 'leasectl apply' as its owner [record_outdated]");
 }
 
 bool pins_find_fenced(struct app_db *db, enum pins_guard *ret_guard, struct error *error) {

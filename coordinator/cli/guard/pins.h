@@ -18,6 +18,7 @@ struct pins_type {
     const char *type; /* borrowed */
     enum pins_guard guard;
     char name[PINS_NAME_SIZE]; /* for the guard's calls */
+    bool is_outdated;          /* The guard is from a release whose view lacks that name. */
 };
 
 bool pins_find_guard(struct app_db *db, const char *type, struct pins_type *ret_type, struct error *error) MUST_USE;

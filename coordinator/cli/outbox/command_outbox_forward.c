@@ -161,18 +161,13 @@ static bool report(struct forwarder *forwarder, struct error *error) {
     for (struct kind *kind = forwarder->kinds; kind != NULL; kind = kind->next)
         kind->source.late_ms = kind->source.refused = 0; /* a kind without rows has no status */
     if (!outbox_db_call(sender->db, "report", (const char *const[]){"", "", NULL}, NULL, error) ||
-        !outbox_watch_survey(forwarder->watch, sender->db, &(struct app_reader){keep_status, forwarder}, error) ||
-        !outbox_db_is_named(sender->db, &sender->is_named, error))
+        !outbox_watch_survey(forwarder->watch, sender->db, &(struct app_reader){keep_status, forwarder}, error))
         return false;
-    if (!forwarder->has_checked_settings && !sender->is_named)
-        log_write(&forwarder->log, LOG_WARNING, "the outbox cannot be told from its copies", "remedy",
-                  "run 'leasectl outbox install'", NULL);
     forwarder->has_checked_settings =
         forwarder->has_checked_settings ||
         outbox_db_check_settings(sender->db, &(struct app_reader){log_setting, forwarder}, error);
     return forwarder->has_checked_settings &&
-           (!sender->is_named ||
-            outbox_db_call(sender->db, "forwarded", none, &(struct app_reader){keep_kind, forwarder}, error));
+           outbox_db_call(sender->db, "forwarded", none, &(struct app_reader){keep_kind, forwarder}, error);
 }
 
 /* The floor of a coordinator that holds the outbox may be that of another environment. */
@@ -330,9 +325,8 @@ const struct cli_command command_outbox_forward = {
         "row of a paused kind, and none from a copy or a restore of the database: see 'leasectl stuck'.\n"
         "With the application's set-up file, it also purges the gate each hour, and announces the file's kinds\n"
         "before their first row. 'leasectl apply' grants its privileges, and prints its Kafka ACLs.\n",
-    .examples =
-        "$ leasectl outbox forward leasehold.ini --forwarder-http 127.0.0.1:9467\n"
-        "  forwards, and serves /metrics, /livez and /readyz\n",
+    .examples = "$ leasectl outbox forward leasehold.ini --forwarder-http 127.0.0.1:9467\n"
+                "  forwards, and serves /metrics, /livez and /readyz\n",
     .options = (const struct argument_option[]){{0}},
     .words_most = 1,
     .run = run,

@@ -36,17 +36,13 @@ static bool read_arguments(struct outbox_action *action, struct error *error) {
 
 static bool connect_all(struct outbox_action *action, struct error *error) {
     struct outbox_sender *sender = &action->sender;
-    if (!outbox_sender_open(sender, action->cli, error))
-        return false;
-    if (!sender->is_named)
-        return error_set(error, ERROR_FATAL, "no_outbox",
-                         "this needs version 2 of the outbox: run 'leasectl outbox install'");
-    return exchange_set_kind(sender->exchange, action->source.kind, error) &&
-           outbox_source_identify(&action->source, sender->db, true, error);
+    return outbox_sender_open(sender, action->cli, error) &&
+           outbox_source_identify(&action->source, sender->db, error) &&
+           exchange_set_kind(sender->exchange, action->source.kind, error);
 }
 
 enum cli_exit outbox_action_fail(struct outbox_action *action, const struct error *error) {
-    if (strcmp(error->code, "no_outbox") == 0)
+    if (strcmp(error->code, "no_outbox") == 0 || strcmp(error->code, "record_outdated") == 0)
         return cli_fail(action->cli, CLI_CONFIGURATION, NULL, "%s", error->message);
     return action->sender.db == NULL || !app_db_is_usable(action->sender.db) ? app_db_fail(action->cli, error)
                                                                              : cli_fail_with(action->cli, error);
@@ -128,10 +124,7 @@ bool outbox_action_pause(struct outbox_action *action, bool *ret_was_paused, str
     if (!read_pause(action, &pause, error))
         return false;
     *ret_was_paused = pause == PAUSED || (pause == PAUSED_FOR_RESTORE && !is_restore);
-    if (pause == NOT_PAUSED && is_restore && !ask_for_pause(action, ",\"cause\":\"restore\"", &pause, error))
-        return false;
-    /* A coordinator of release 0.8.0 refuses a pause with a cause. */
-    if (pause == NOT_PAUSED && !ask_for_pause(action, "", &pause, error))
+    if (pause == NOT_PAUSED && !ask_for_pause(action, is_restore ? ",\"cause\":\"restore\"" : "", &pause, error))
         return false;
     return pause != NOT_PAUSED || error_set(error, ERROR_FATAL, "not_paused", "the kind could not be paused");
 }

@@ -6,6 +6,16 @@
 
 #include <string.h>
 
+bool outbox_db_is_missing(const struct error *error) {
+    return strcmp(error->code, "3F000") == 0 || strcmp(error->code, "42883") == 0;
+}
+
+bool outbox_db_fail_missing(struct error *error) {
+    return error_set(error, ERROR_FATAL, "no_outbox",
+                     "the application's database has no outbox, or one of an older release: run 'leasectl apply' or "
+                     "'leasectl outbox install'");
+}
+
 bool outbox_db_call(struct app_db *db, const char *routine, const char *const *parameters,
                     const struct app_reader *reader, struct error *error) {
     struct buf sql = BUF_INIT;
@@ -17,9 +27,8 @@ bool outbox_db_call(struct app_db *db, const char *routine, const char *const *p
     buf_append_byte(&sql, ')');
     bool is_ok = app_db_query(db, buf_text(&sql), parameters, count, reader, error);
     buf_release(&sql);
-    if (!is_ok && (strcmp(error->code, "3F000") == 0 || strcmp(error->code, "42883") == 0))
-        return error_set(error, ERROR_FATAL, "no_outbox",
-                         "the application's database has no outbox: run 'leasectl outbox install'");
+    if (!is_ok && outbox_db_is_missing(error))
+        return outbox_db_fail_missing(error);
     return is_ok;
 }
 

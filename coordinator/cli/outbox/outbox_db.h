@@ -40,6 +40,9 @@ void outbox_db_add_answer(struct buf *answers, const char *name, int64_t serial,
 /* Stores the answers, if any, and empties them. */
 bool outbox_db_settle(struct app_db *db, const char *kind, struct buf *answers, struct error *error) MUST_USE;
 
+/* Whether a call has failed because the outbox lacks the routine. The second function then says what to do. */
+bool outbox_db_is_missing(const struct error *error);
+bool outbox_db_fail_missing(struct error *error);
 /* False for version 1, and where none is installed. */
 bool outbox_db_is_named(struct app_db *db, bool *ret_is_named, struct error *error) MUST_USE;
 /* False before version 3. */

@@ -50,7 +50,7 @@ static bool is_behind(struct app_db *db, struct outbox_source *source, int64_t k
                       struct error *error) {
     const char *unseen = source->kind;
     bool is_ok =
-        outbox_source_identify(source, db, true, error) &&
+        outbox_source_identify(source, db, error) &&
         outbox_db_call(db, "forwarded", (const char *const[]){NULL}, &(struct app_reader){note_kind, &unseen}, error);
     *ret_is_behind = is_ok && source->mark < known - (unseen != NULL ? 0 : LOSS_MAX_US);
     return is_ok;
@@ -65,7 +65,7 @@ bool outbox_marks_find_restores(struct cli *cli, struct app_db *db, outbox_probl
         return false;
     if (!is_named)
         return true;
-    if (!outbox_source_identify(&source, db, true, error)) {
+    if (!outbox_source_identify(&source, db, error)) {
         if (strcmp(error->code, "42501") != 0)
             return false;
         cli_note(cli, "this login cannot check whether the outbox was restored; that takes a forwarder's privileges");

@@ -39,8 +39,7 @@ bool outbox_sender_open(struct outbox_sender *sender, struct cli *cli, struct er
                                              .on_result = take_result,
                                              .on_other = take_other,
                                              .context = sender};
-    if (sender->db == NULL && !(app_db_open_setting(&cli->options, "app_database", CLI_QUERY_MS, &sender->db, error) &&
-                                outbox_db_is_named(sender->db, &sender->is_named, error)))
+    if (sender->db == NULL && !app_db_open_setting(&cli->options, "app_database", CLI_QUERY_MS, &sender->db, error))
         return false;
     return sender->exchange != NULL || exchange_open(cli, &options, &sender->exchange, error);
 }
@@ -55,7 +54,7 @@ void outbox_sender_close(struct outbox_sender *sender) {
 static bool send_announcement(struct outbox_sender *sender, struct outbox_source *source, const char *members,
                               struct error *error) {
     struct buf data = BUF_INIT;
-    if (!outbox_source_identify(source, sender->db, sender->is_named, error))
+    if (!outbox_source_identify(source, sender->db, error))
         return false;
     buf_append_byte(&data, '{');
     outbox_source_append(source, &data);
@@ -79,8 +78,7 @@ bool outbox_sender_announce(struct outbox_sender *sender, struct outbox_source *
 }
 
 /* The fence is read once for a connection, and again while the coordinator does not know the outbox. An older one still
- * shows that the coordinator is behind. A coordinator of 0.6.0 refuses these fields, so it is asked again without them.
- */
+ * shows that the coordinator is behind. */
 bool outbox_sender_report(struct outbox_sender *sender, struct outbox_source *source, struct error *error) {
     int64_t now_us = clock_monotonic_us();
     bool resumes = false;
@@ -96,8 +94,7 @@ bool outbox_sender_report(struct outbox_sender *sender, struct outbox_source *so
     buf_appendf(&members, ",\"highest_fence\":%lld,\"late_ms\":%lld,\"refused\":%lld%s",
                 (long long)sender->highest_fence, (long long)source->late_ms, (long long)source->refused,
                 resumes ? ",\"resumes\":true" : "");
-    bool is_ok = outbox_sender_announce(sender, source, buf_text(&members), error) &&
-                 (!source->is_malformed || outbox_sender_announce(sender, source, "", error));
+    bool is_ok = outbox_sender_announce(sender, source, buf_text(&members), error);
     buf_release(&members);
     return is_ok;
 }

@@ -11,7 +11,6 @@ struct outbox_sender {
     struct app_db *db;
     struct exchange *exchange;
     struct outbox_endings endings;
-    bool is_named;       /* the outbox has an identity, as from version 2 on */
     size_t taken, ended; /* by the last outbox_sender_run */
 
     struct outbox_purge *purge; /* gets the fence floor; may be NULL */

@@ -19,18 +19,14 @@ static void keep_identity(void *context, const struct app_row *row) {
     source->mark = strtoll(row->values[4], NULL, 10);
 }
 
-bool outbox_source_identify(struct outbox_source *source, struct app_db *db, bool is_named, struct error *error) {
-    static const char *const unnamed[] = {"unnamed", "unnamed", "unnamed", "a database with version 1", "0"};
-    if (!is_named) {
-        keep_identity(source, &(struct app_row){.values = unnamed});
-        return true;
-    }
+bool outbox_source_identify(struct outbox_source *source, struct app_db *db, struct error *error) {
     source->place[0] = '\0';
     const char *const parameters[] = {source->kind, source->has_known ? LOG_N(source->known) : NULL};
     const char *sql = app_db_dialect(db) == APP_MYSQL ? "CALL leasehold_outbox_identify($1, $2)"
                                                       : "SELECT * FROM lease_outbox.identify($1, $2)";
     if (!app_db_query(db, sql, parameters, 2, &(struct app_reader){keep_identity, source}, error))
-        return error_prefix(error, "reading the outbox's identity");
+        return outbox_db_is_missing(error) ? outbox_db_fail_missing(error)
+                                           : error_prefix(error, "reading the outbox's identity");
     return source->place[0] != '\0' ||
            error_set(error, ERROR_RETRY, "no_outbox", "the outbox has no identity: run 'leasectl outbox install'");
 }
@@ -61,7 +57,6 @@ void outbox_source_note(struct outbox_source *source, const struct document *res
     const char *reason = document_text(result, "reason");
     source->answered_us = clock_monotonic_us();
     source->is_allowed = document_is_true(result, "outbox.allowed");
-    source->is_malformed = strcmp(document_text(result, "outcome"), "malformed") == 0;
     source->is_paused = document_is_true(result, "outbox.paused");
     source->has_known = document_number(result, "outbox.mark", &source->known);
     copy_text(result, "outbox.problem", source->problem, sizeof source->problem);

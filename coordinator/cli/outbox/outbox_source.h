@@ -20,15 +20,14 @@ struct outbox_source {
     bool was_forwarded;       /* to any installation */
 
     int64_t answered_us;
-    bool is_allowed, is_paused, has_known, is_malformed;
+    bool is_allowed, is_paused, has_known;
     int64_t known, dead;
     char problem[16], advice[512]; /* empty if there is none */
     char was[OUTBOX_PLACE_SIZE];
 };
 
-/* Reads the identity. With `has_known`, that advances the mark. Version 1 of the outbox is `unnamed`. */
-bool outbox_source_identify(struct outbox_source *source, struct app_db *db, bool is_named, struct error *error)
-    MUST_USE;
+/* Reads the identity. With `has_known`, that advances the mark. */
+bool outbox_source_identify(struct outbox_source *source, struct app_db *db, struct error *error) MUST_USE;
 /* The fields of its announcement, without braces. */
 void outbox_source_append(const struct outbox_source *source, struct buf *json);
 void outbox_source_note(struct outbox_source *source, const struct document *result);

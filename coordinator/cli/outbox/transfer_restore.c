@@ -121,12 +121,9 @@ static bool write_records(struct transfer_restore *restore, struct transfer *tra
     struct buf rows = BUF_INIT;
     bool is_ok = transfer_record_require_tables(db, error) && read_records(db, transfers, count, error);
     for (struct transfer *one = transfers; is_ok && one < transfers + count; one++) {
-        if (one->record.is_outdated && (one->payment > 1 || !copy_is(one, CURRENCY, "")))
-            is_ok = error_set(error, ERROR_FATAL, "no_outbox",
-                              "the dump has older tables: run 'leasectl apply' first [record_outdated]");
         restore->has_lost_redo |= has_lost_redo(one);
         const char *sends = needs_operator(one) ? TRANSFER_SENDS_MAX : "0";
-        if (is_ok && update_record(one))
+        if (update_record(one))
             is_ok = transfer_record_append_row(one->copy[NAME], &one->record, sends, &rows, error);
     }
     is_ok = is_ok && transfer_record_write_rows(db, &rows, error);

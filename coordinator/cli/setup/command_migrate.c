@@ -126,11 +126,22 @@ static bool is_due(const struct migration_step *step) {
     return step->state == MIGRATION_PENDING || step->state == MIGRATION_AGAIN;
 }
 
-/* A V file that is not additive says so by setting lease.setting.oldest_program. */
+/* A V file that is not additive says so by setting lease.setting.oldest_program. If it names a version that the database
+ * has reached, only coordinators that were outdated already are shut out. */
+static bool shuts_out(const struct migration *file, int64_t applied) {
+    static const char assignment[] = "oldest_program = ";
+    const char *found = strstr(file->text, assignment);
+    int64_t oldest = found != NULL ? strtoll(found + strlen(assignment), NULL, 10) : 0;
+    return oldest > 0 ? oldest > applied : strstr(file->text, "oldest_program") != NULL;
+}
+
 static const struct migration *find_breaking_file(const struct migration_plan *plan) {
+    int64_t applied = 0;
     for (size_t i = 0; i < plan->count; i++) {
         const struct migration *file = plan->steps[i].file;
-        if (is_due(&plan->steps[i]) && !file->is_repeatable && strstr(file->text, "oldest_program") != NULL)
+        if (plan->steps[i].state == MIGRATION_APPLIED && !file->is_repeatable)
+            applied = file->parts[0];
+        if (is_due(&plan->steps[i]) && !file->is_repeatable && shuts_out(file, applied))
             return file;
     }
     return NULL;

@@ -278,7 +278,7 @@ static bool keep_partitions(struct topic_seen *seen, struct db *db, struct error
         seen->partitions_to_create = db_int4(rows, 0, 0);
     db_result_free(rows);
     db_params_release(&params);
-    return is_ok || strcmp(error->code, "42P01") == 0; /* the schema of an earlier release does not tell */
+    return is_ok;
 }
 
 /* Topics can be created before the database exists, or where there is no access to it. */
@@ -299,8 +299,7 @@ static void list_kinds_of_database(struct topics *topics) {
 static void warn_of_loss(struct topics *topics) {
     if (topics->has_published && topics->list.seen[TOPIC_STATE].state == TOPIC_CREATED)
         cli_note(topics->cli, "warning: lease.state is new, but the database has published decisions before. A coordinator rebuilds it. "
-                              "Topic gates of release 0.5.0 or older admit stale fences until then: keep them stopped until "
-                              "'leasectl doctor' says that lease.state is complete. 'leasectl accept --all --plan' lists the halted input topics. "
+                              "'leasectl accept --all --plan' lists the halted input topics. "
                               "Results that consumers had not read are lost with lease.results: docs/operating/new-kafka.md says how to get them");
 }
 

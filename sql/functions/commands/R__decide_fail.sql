@@ -1,10 +1,9 @@
 SET LOCAL ROLE lease_owner;
 
--- A run's fail has a known code or none. Older clients send only the sentence.
+-- A run's fail has a known code or none.
 CREATE OR REPLACE FUNCTION lease.code_of(c lease.input) RETURNS text
 LANGUAGE sql IMMUTABLE AS $$
-  SELECT CASE WHEN c.code IN ('basis_changed', 'blocked', 'record_lost', 'outside_chunks', 'check_failed', 'must_keep', 'unsendable') THEN c.code
-              WHEN c.why LIKE '%discard that output, then start it afresh' THEN 'basis_changed' END
+  SELECT CASE WHEN c.code IN ('basis_changed', 'blocked', 'record_lost', 'outside_chunks', 'check_failed', 'must_keep', 'unsendable') THEN c.code END
 $$;
 
 -- A dead item keeps a code that is a transfer's state. One that needs no operator is dismissed, and is enqueued again if need be.

@@ -45,7 +45,7 @@ BEGIN
 END
 $$;
 
--- The same for a row that has no finding. Released versions of leasectl call this for every row.
+-- The same for a row that has no finding.
 CREATE OR REPLACE FUNCTION lease.run_choices(p_remedy text[], p_kind text, p_lease text, p_job text, p_command text) RETURNS jsonb
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
   SELECT lease.run_choices(p_remedy, p_kind, p_lease, p_job, p_command, NULL)

@@ -18,7 +18,7 @@ BEGIN
   IF c.transfer IS NOT NULL THEN
     t := lease.with_report(t, c.transfer::json, false);
   ELSIF (d.lease).ended_at IS NOT NULL THEN
-    t := lease.with_older_ending(t, d.lease, c.code, c.count::int);
+    t.difference := NULL;
   ELSE
     RETURN t;
   END IF;

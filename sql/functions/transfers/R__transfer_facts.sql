@@ -111,8 +111,7 @@ BEGIN
 END
 $$;
 
--- Whether an operator has stopped the transfer, and a Sender has nothing to book or list for it. No outbox can then request it,
--- which also keeps it from the workers of earlier releases.
+-- Whether an operator has stopped the transfer, and a Sender has nothing to book or list for it. No outbox can then request it.
 CREATE OR REPLACE FUNCTION lease.stays_stopped(t lease.transfer_payment) RETURNS boolean
 LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN

@@ -1,35 +1,7 @@
 SET LOCAL ROLE lease_owner;
 
--- What can be known of a transfer whose coordinator or whose Sender was of release 0.7.0 or earlier, and stored no facts.
+-- What can be known of a transfer that release 0.7.0 or an earlier one has stored without facts.
 -- What remains unknown counts as begun, with an unknown amount, which a person decides after a restore.
-
--- Such a Sender tells only how its item ends. `l` has ended, and p_payment is the `payment` of its fail.
-CREATE OR REPLACE FUNCTION lease.with_older_ending(t lease.transfer_payment, l lease.lease, p_code text, p_payment int)
-RETURNS lease.transfer_payment LANGUAGE plpgsql STABLE AS $$
-BEGIN
-  t.difference := NULL;
-  IF p_payment > t.payment THEN
-    t.payment := p_payment;
-    t.state := 'begun';
-    t.key_number := NULL;
-    t.is_paid_elsewhere := false;
-  END IF;
-  IF l.state = 'finished' THEN
-    t.amount := coalesce(t.amount, lease.amount_due(l));
-  END IF;
-  IF t.state IN ('sent', 'confirmed') OR l.state = 'dead' AND p_code IS NULL THEN
-    RETURN t;
-  ELSIF p_code IN ('refused', 'returned', 'held', 'disputed') THEN
-    t.state := p_code;
-  ELSIF p_code IN ('withheld', 'dropped') THEN
-    t.state := CASE t.state WHEN 'begun' THEN 'unsent' ELSE t.state END;
-  ELSIF l.state = 'dead' OR l.payload ->> 'amount' <> '0' THEN
-    t.state := 'begun';
-  END IF;
-  t.is_disputed := t.state = 'disputed';
-  RETURN t;
-END
-$$;
 
 -- p_stored is the transfer's row of schema 39, if it has one. Release 0.6.0 marked a payment by hand only in the reason of its
 -- retry, and only the journal says that an operator has dismissed a held transfer.
@@ -54,8 +26,10 @@ BEGIN
                   WHEN l.since IS NULL AND l.payload ->> 'held' = 'true' THEN 'held'
                   WHEN l.since IS NULL AND l.fence IS NULL THEN 'new'
                   ELSE 'begun' END;
-  IF v_code IS NOT NULL AND NOT t.is_disputed THEN
-    t := lease.with_older_ending(t, l, v_code, t.payment);
+  IF v_code IS NOT NULL AND NOT t.is_disputed AND NOT t.is_paid_elsewhere THEN
+    t.state := CASE WHEN v_code IN ('refused', 'returned', 'held') THEN v_code
+                    WHEN v_code IN ('withheld', 'dropped') THEN CASE t.state WHEN 'begun' THEN 'unsent' ELSE t.state END
+                    ELSE 'begun' END;
   END IF;
   -- An item finishes only if its payee has got what is due. A later item may have an outdated payload.
   t.amount := CASE WHEN sealed.is_once OR l.state = 'finished' AND l.generation IS NULL THEN nullif(l.payload ->> 'amount', '0')

@@ -1,6 +1,6 @@
 -- The key of the installed guard that equals a plan, whose checksum is in @definition. Earlier releases wrote other
--- triggers, so their guards are compared by their nodes. They are kept under a live pin, and one of 0.3.0 also if it needs
--- no nodes for cascades, which it lacks. The caller puts `WITH node AS (...)` with the plan's nodes first.
+-- triggers, which are replaced unless a live pin needs them. Their guards are compared by their nodes, and one of 0.3.0 has
+-- none for cascades. The caller puts `WITH node AS (...)` with the plan's nodes first.
 SELECT g.type FROM node root JOIN lease_guard.guard g ON g.type IN (root.type, SUBSTRING_INDEX(root.type, '@', 1))
  WHERE root.no = 0
    AND (g.type = root.type AND HEX(g.definition) = HEX(@definition)
@@ -11,6 +11,5 @@ SELECT g.type FROM node root JOIN lease_guard.guard g ON g.type IN (root.type, S
                AND planned.table_schema = n.table_schema AND planned.table_name = n.table_name
                AND planned.protects = n.protects
              WHERE n.type = g.type)
-           AND (g.type <> root.type AND NOT EXISTS (SELECT 1 FROM node WHERE role = 'cascade')
-                OR EXISTS (SELECT 1 FROM lease_guard.intact_pins p JOIN lease_guard.pinned_type t ON t.fence = p.fence
-                            WHERE t.type = g.type AND p.until > UTC_TIMESTAMP(6))))
+           AND EXISTS (SELECT 1 FROM lease_guard.intact_pins p JOIN lease_guard.pinned_type t ON t.fence = p.fence
+                        WHERE t.type = g.type AND p.until > UTC_TIMESTAMP(6)))

@@ -3,7 +3,11 @@
 -- such a pin covers every row.
 --
 -- A final pin lets the edit pass, a live one rejects it, and an expired one becomes `changed`. A rejection locks the first
--- unexpired term and not the verdict, so it blocks neither renewal nor close. The notes of guard/edits.sql apply.
+-- unexpired term and not the verdict, so it blocks neither renewal nor close.
+--
+-- Under a trigger, an alias gets the strongest lock that any statement asks of it, so reads and writes use different
+-- aliases. MariaDB's innodb_snapshot_isolation would fail each locking read of a row that is newer than the snapshot;
+-- under SERIALIZABLE or MIXED logging, plain reads lock too.
 --
 -- The editor's settings must not matter. So the expiry is judged by the real time, and each SELECT has a LIMIT, because
 -- sql_select_limit applies in a trigger.

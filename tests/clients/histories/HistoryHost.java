@@ -31,7 +31,7 @@ import leasehold.TransferCancelledException;
 import leasehold.TransferRefusedException;
 import leasehold.Worker;
 
-/** HistoryHost DATABASE BANK: the twin of history_host.py. It also runs with the client of release 0.7.0. */
+/** HistoryHost DATABASE BANK: the twin of history_host.py. It also runs with the client of the latest release. */
 public final class HistoryHost extends HikariDataSource {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String PERIOD = "2026-06";

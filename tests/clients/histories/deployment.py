@@ -18,7 +18,6 @@ from waits import Waits
 
 HERE = Path(__file__).resolve().parent
 WHO = ("--actor", "ann", "--reason", "a history")
-RELEASED = release.VERSIONS["0.7.0"]
 # With a brake, one payee's faults would change the history of another.
 SETUP_FILE = "[application]\nname = shop\n[transfers]\nbrake_after = 0\n"
 TABLES = [
@@ -37,7 +36,7 @@ class Deployment(contextlib.ExitStack):
         self.servers, self.folder, self.app, self.client, self.bank = servers, folder, app, client, bank
         self.was_restored = False
         self.is_released = False
-        """Whether all programs are those of release 0.7.0."""
+        """Whether all programs are those of the latest release."""
 
     def set_up(self, is_released):
         self.is_released = is_released
@@ -106,7 +105,7 @@ class Deployment(contextlib.ExitStack):
         self.waits = Waits(self.place.database, self.app)
 
     def _deploy(self):
-        self.programs = release.view_of(self.place, RELEASED) if self.is_released else self.place
+        self.programs = release.view_of(self.place, release.LATEST) if self.is_released else self.place
         self.ctl = Leasectl.of(self.programs, app_database=self.app.url)
         self.ctl("migrate").check(YES)
         self.coordinator = self.programs.coordinator().start()
@@ -134,7 +133,7 @@ class Deployment(contextlib.ExitStack):
         self.callback(host.kill)
 
     def _host_command(self):
-        tree = release.source(RELEASED) if self.is_released else release.ROOT
+        tree = release.source(release.LATEST) if self.is_released else release.ROOT
         shop = (mysql_shop if self.app.is_mysql else postgresql_shop)(self.app.database)
         if self.client == "java":
             classes = compile_java("histories", [HERE / "HistoryHost.java"], starter() + libraries(3))

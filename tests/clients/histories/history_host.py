@@ -1,6 +1,6 @@
 """history_host.py DATABASE BANK: the Django application of the search. HistoryHost.java is its twin.
 
-Each line of its input calls a function of CALLS. It also runs with the client of release 0.7.0.
+Each line of its input calls a function of CALLS. It also runs with the client of the latest release.
 """
 
 import http.client

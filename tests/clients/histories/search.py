@@ -19,8 +19,6 @@ class Payee:
         self.name, self.history = f"{history.bank}-{number}", history
         self.earning = EARNINGS["as-first"]
         self.accounts = {}
-        self.is_excused = False
-        """Release 0.7.0 has broken a rule for this payee before the upgrade."""
 
 
 class Search:
@@ -45,7 +43,7 @@ class Search:
             (payee.history, account.broken_rules[0], account.key)
             for payee in self.payees
             for account in payee.accounts.values()
-            if account.broken_rules and not payee.is_excused
+            if account.broken_rules
         ]
         return sorted(failures, key=lambda failure: len(failure[0]))
 
@@ -174,8 +172,6 @@ class Search:
 
     def purge(self):
         """The kind's `keep` has passed for every transfer that has ended."""
-        if self.deployment.is_released:
-            return  # Release 0.7.0 forgets dropped transfers, which no upgrade can bring back.
         before = self.operator.list_transfers()
         self.deployment.waits.skip_keep()
         after = self.operator.list_transfers()
@@ -210,8 +206,7 @@ class Search:
         states = self.operator.read_states()
         self.left_dropped |= {key for key, state in states.items() if state == "dropped"}
         # As the manual warns, the retry of a dropped transfer is lost until a worker has enqueued the transfer again.
-        # A worker of release 0.7.0 does not do that, and fails the item.
-        retried = {key for key, state in states.items() if state in ("waiting", "failed")}
+        retried = {key for key, state in states.items() if state == "waiting"}
         self.left_dropped |= retried - {name.removeprefix(f"{RUN}/") for name in self.deployment.app.keys()}
         released = {key for (key,) in self.deployment.app.query("SELECT payee FROM leasehold_due")}
         self.deployment.install_anew()
@@ -223,15 +218,9 @@ class Search:
                 account.stops.discard(ADOPTED_STOP)  # A restore has undone its release, of which the manual warns too.
 
     def upgrade(self):
-        """Release 0.7.0 has forgotten a cancel if a redo or a restore has enqueued the transfer again."""
-        for key, state in self.operator.read_states().items():
-            if state != "dropped":
-                self.accounts[key].stops -= {"a cancel", ADOPTED_STOP}
         self.operator.look()
         self._check_books()
         self.deployment.upgrade()
-        for payee in self.payees:
-            payee.is_excused = any(account.broken_rules for account in payee.accounts.values())
 
     # ---- the rules that the bank cannot check by itself ----
 
@@ -249,8 +238,8 @@ class Search:
     def _check_marks(self):
         """`record` marks the payout too. A redo discards the marks, and `stuck` must say so."""
         books = self._read_books()
-        if not books or {"upgrade", "restore"} & set(self.month.steps):
-            return  # Release 0.7.0 has not noted its marks, and a restore can lose the note.
+        if not books or "restore" in self.month.steps:
+            return  # A restore can lose the note of the marks.
         is_listed = "paid_marks_lost" in self.deployment.ctl("stuck", "-o", "json").out
         for key in books:
             self.accounts[key].check(is_listed, "The books agree", "its paid mark is gone, and nothing says so")

@@ -39,7 +39,7 @@ def check(request, postgres, kafka, build, folder):
             Bank() as bank,
             Deployment((postgres, kafka, build), own, app, client, bank) as deployment,
         ):
-            deployment.set_up(is_released="upgrade" in month.steps or "LEASE_TEST_RELEASED" in os.environ)
+            deployment.set_up(is_released="upgrade" in month.steps)
             failures = Search(deployment, month).run()
         lines = (f"{rule} ({account}): {month.describe(one)}\n" for one, rule, account in failures)
         (own / "failures.txt").write_text("".join(lines))

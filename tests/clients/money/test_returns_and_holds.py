@@ -2,7 +2,7 @@
 
 import pytest
 
-from leasectl import NO, YES
+from leasectl import CONFIGURATION, NO, YES
 from payers import KIND
 from sealed_months import WHO, sealed
 from waiting import eventually
@@ -148,21 +148,19 @@ def test_currencies__are_sealed_and_never_added_up(month):
     assert month.bank.currencies[f"{month.run}/ann/USD"] == "USD"
 
 
-def test_tables_of_an_older_release__send_as_before_until_apply_adds_to_them(month, tmp_path):
-    month.release()
-    month.app.query(f"ALTER TABLE leasehold_transfer {', '.join(f'DROP {name}' for name in NEWER_COLUMNS)}")
-    month.app.query("DROP TABLE leasehold_return")
+def test_tables_of_an_older_release__are_refused_until_apply_adds_to_them(month, tmp_path):
     sealed(month, {"ann": 1, "bo": 2})
     month.bank.fate = lambda reference: "refused" if reference.endswith("bo") else "ok"
     month.release()
     month.payer.work(month.kind, "no")
     month.await_counts(sent=1, refused=1)
-    month.follow(*month.problems("transfer_refused"), "--paid-elsewhere")
-    month.await_counts(sent=2)
+    month.app.query(f"ALTER TABLE leasehold_transfer {', '.join(f'DROP {name}' for name in NEWER_COLUMNS)}")
+    month.app.query("DROP TABLE leasehold_return")
     assert "[record_outdated]" in give_back(month, "ann")
-    assert "[record_outdated]" in resolve(month, "ann", "--returned").err
+    assert "run 'leasectl apply'" in resolve(month, "bo", "--paid-elsewhere").check(CONFIGURATION).err
 
     (file := tmp_path / "leasehold.ini").write_text(f"[application]\nname = shop\n[transfers {month.kind}]\n")
     month.ctl("apply", file).check(YES)
+    resolve(month, "bo", "--paid-elsewhere").check(YES)
     give_back(month, "ann")
     month.await_counts(sent=1, returned=1)

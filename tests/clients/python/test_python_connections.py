@@ -25,7 +25,6 @@ from shops import edit, guarded_shop_fixture, pay, postgresql_shop
 from waiting import eventually
 
 RATES = "SELECT id, rate FROM contract"
-RELEASE = "dfea9a8"  # 0.3.0
 SERVERS = ["postgresql", "mariadb"]
 psycopg_pool = importlib.import_module("psycopg_pool")
 
@@ -286,12 +285,12 @@ def test_digest__is_over_the_text_of_the_server(mariadb_server, client, shop, co
     assert sent == ["02" + hashlib.sha256(f"watch {leasehold._basis.digest.of_rows([row])}\n".encode()).hexdigest()]
 
 
-def released(place, shop, program):
+def released(commit, place, shop, program):
     """Runs a program on the released client, and returns its output."""
     driver, name = ("psycopg", "dbname") if shop.dialect == "postgresql" else ("pymysql", "database")
     login = {name if key == "database" else key: value for key, value in shop.login.items()}
     head = f"import leasehold, pickle, sys, {driver}\nconnect = lambda: {driver}.connect(**{login})\n"
-    environment = place.environment() | {"PYTHONPATH": f"{release.source(RELEASE)}/clients/python/src"}
+    environment = place.environment() | {"PYTHONPATH": f"{release.source(commit)}/clients/python/src"}
     command = [python_environment() / "bin/python", "-B", "-c", head + program]
     return subprocess.run(command, env=environment, stdout=subprocess.PIPE, check=True, timeout=120).stdout
 
@@ -300,7 +299,8 @@ def released(place, shop, program):
 def test_released_client__its_failed_run_continues_on_the_same_basis(place, client, shop, contract, name, is_edited):
     arguments = "settlement", name, [f"contract/{contract}"]
     watch = f"SELECT rate, rate / 3e0, CAST('2026-06-30' AS date) FROM contract WHERE id = {contract + 1}"
-    released(place, shop, f"leasehold.Client().run(*{arguments}, database=connect, watch={watch!r}).fail('halfway')")
+    program = f"leasehold.Client().run(*{arguments}, database=connect, watch={watch!r}).fail('halfway')"
+    released(release.V0_3_0, place, shop, program)
     if is_edited:
         shop.query(edit(contract + 1))
     with stack_of(shop, "driver") as stack:
@@ -312,8 +312,8 @@ def test_released_client__its_pickles_pass_the_gate(place, shop, contract, name)
     program = f"""client = leasehold.Client(database=connect)
 run = client.run("settlement", {name!r}, ["contract/{contract}"], ttl=600)
 grant = dict(kind="cleanup", lease={name!r}, holder="a", fence=run.fence, claim_id=run.claim_id, token="")
-pickle.dump([run.permit, run, leasehold.Item(grant, 1e12, run._terms)], sys.stdout.buffer)"""
-    permit, run, item = pickle.loads(released(place, shop, program))
+pickle.dump([run.permit, run, leasehold.Item(grant, 1e12, run._attempt.terms)], sys.stdout.buffer)"""
+    permit, run, item = pickle.loads(released(release.LATEST, place, shop, program))
     with stack_of(shop, "driver") as stack:
         assert [one.once(stack.connection, "pay") for one in (permit, run, item)] == [True, False, True]
         stack.connection.commit()

@@ -7,7 +7,6 @@ from pathlib import Path
 import release
 from fileserver import FileServer
 from leasectl import Leasectl
-from probe import Probes
 from royalty import HALF, LeaseRoyalty, Royalty
 from snapshot import Snapshot
 from waiting import eventually
@@ -32,15 +31,13 @@ class Deployment:
         self.new, self.old = place, release.view_of(place)
         self.cleanup = cleanup
         self.database = place.database
-        self.old_ctl = Leasectl.of(self.old)
+        self.ctl = Leasectl.of(self.old)
         self.files = FileServer(self.database, f"{place.folder}/files")
         self.royalty = Royalty(self.database)
-        self.probes = Probes(self.old)
-        cleanup.callback(self.probes.end)
 
     def send(self, *words):
-        """Sends a command with the released leasectl and returns the outcome."""
-        done = self.old_ctl("send", *words, "--wait=60", "-o", "json")
+        """Sends a command with the installed leasectl, and returns the outcome."""
+        done = self.ctl("send", *words, "--wait=60", "-o", "json")
         assert done.code in (0, 1), done
         return done.json["outcome"]
 
@@ -99,6 +96,7 @@ class Deployment:
         self.new.prepare()
         self._load_scripts(release.ROOT)
         before.assert_preserved()
+        self.ctl = Leasectl.of(self.new)
         self.new.coordinator().start()
         self.new.wait_idle()
 
@@ -114,8 +112,6 @@ class Deployment:
         assert self.send("settlement.start", "queued", *HOLD, 'resources:=["album/1"]', "wait_ms=600000") == "waiting"
         self.database.query("""SELECT lease.ask_edit('contract/1', '{"rate": 60}', '{"rate": 70}')""")
         eventually(lambda: self.old.ctl_json("edits"), 60, "the edit is parked", every=0.1)
-        self.library = self.probes.run(ttl_ms=HOUR_MS)
-        assert self.library.ask("start library 60000 album/2")["outcome"] == "granted"
 
     def _fill_items(self):
         self.database.query("UPDATE lease.kind SET attempts_max = 1 WHERE kind = 'cleanup'")
@@ -136,19 +132,16 @@ class Deployment:
 
     def _fill_royalties(self):
         self.royalty.guard_with_fence_columns()
-        for contract in ("paused", "crashed"):
-            self.royalty.story(contract)
-        self.paused = self.settlement(self.old, "paused", crash="royalty.written:1:stop")
-        self.paused.stopped_at("royalty.written")
+        self.royalty.story("crashed")
         assert self.settlement(self.old, "crashed", crash="royalty.written:1").wait()[0] == -signal.SIGKILL
 
     def _leave_backlog(self, coordinator):
         """One command is decided but not published, and another is not yet read."""
         coordinator.start(crash="relay.read:1", wait=False)
-        self.old_ctl("send", "settlement.start", "unpublished", *HOLD).check(0)
+        self.ctl("send", "settlement.start", "unpublished", *HOLD).check(0)
         self.wait_state("unpublished", "held")
         assert coordinator.child.wait() == -signal.SIGKILL
         assert self.database.value("SELECT unpublished FROM lease.relay_status") > 0
-        self.old_ctl("send", "settlement.start", "unread", *HOLD).check(0)
+        self.ctl("send", "settlement.start", "unread", *HOLD).check(0)
         others = "SELECT count(*) FROM pg_stat_activity WHERE datname = %s AND usename ~ '^lease_coordinator'"
         eventually(lambda: self.database.value(others, (self.database.name,)) == 0, 60, "its sessions have ended")

@@ -1,11 +1,13 @@
-"""Two coordinators of release 0.2.0 or later, and the documented rolling upgrade to the current version."""
+"""Two coordinators of release 0.2.0 or later, and the documented upgrade to the current version."""
 
 import contextlib
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import release
+from leasectl import TEMPORARY, YES, Leasectl
 from place import Place
+from waiting import eventually
 
 
 class Rolling:
@@ -25,12 +27,25 @@ class Rolling:
         self.database.query((tree / "sql/gate/gate.sql").read_text(encoding="utf-8"))
 
     def upgrade(self, after_each_step: Callable[[str], object] = lambda _: None) -> None:
+        """The latest release has a rolling upgrade. An older one is stopped first."""
+        if self.commit != release.LATEST:
+            self._upgrade_with_a_stop()
+            return
         self.new.prepare()
         after_each_step("migrated")
         for coordinator in self.coordinators:
             assert coordinator.child.is_running() and coordinator.stop(), coordinator.child.log_tail()
             self.new.coordinator(session_timeout_ms=None).start()
             after_each_step(f"replaced-{coordinator.name}")
+
+    def _upgrade_with_a_stop(self) -> None:
+        migrate = Leasectl.of(self.new)
+        assert "stop all coordinators" in migrate("migrate").check(TEMPORARY).err
+        for coordinator in self.coordinators:
+            assert coordinator.stop(), coordinator.child.log_tail()
+        eventually(lambda: migrate("migrate").code == YES, 60, "the coordinators' sessions have ended")
+        self.new.prepare()
+        self.new.coordinator(session_timeout_ms=None).start()
 
     def lease(self, name: str, columns: str = "state") -> tuple[object, ...] | None:
         rows = self.database.query(f"SELECT {columns} FROM lease.leases WHERE lease = %s", (name,))
@@ -41,6 +56,6 @@ class Rolling:
 
 
 @contextlib.contextmanager
-def released_deployment(place: Place, commit: str = release.V0_2_0) -> Iterator[Rolling]:
+def released_deployment(place: Place, commit: str = release.LATEST) -> Iterator[Rolling]:
     with contextlib.closing(place):
         yield Rolling(place, commit)

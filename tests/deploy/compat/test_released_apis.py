@@ -1,9 +1,7 @@
-"""The current clients and C headers offer everything that the released ones did."""
+"""The current clients and C headers offer everything that those of the latest release did."""
 
 import json
 from pathlib import Path
-
-import pytest
 
 import release
 from applications import python_environment
@@ -12,8 +10,6 @@ from client_probes import java_library, java_probe
 from processes import run
 from signatures import java_members
 from spring_builds import kit, starter
-
-each_release = pytest.mark.parametrize("released", release.since("0.2.0"))
 
 
 def python_api(tree):
@@ -39,40 +35,31 @@ def accepts_the_same_calls(old, new):
     return is_kept and all(default is not None or kind.startswith("VAR_") for _, kind, default in added)
 
 
-@each_release
-def test_python_client_keeps_its_names_and_parameters(released):
-    old, new = python_api(release.source(released)), python_api(release.ROOT)
+def test_python_client_keeps_its_names_and_parameters():
+    old, new = python_api(release.source(release.LATEST)), python_api(release.ROOT)
     assert "Client.run" in old
     assert old.keys() - new.keys() == set()
-    # With a period, as each call before 0.7.0 has, None means that kind. test_releases.py leaves it out.
-    for parameter in old.get("Client.release", ()):
-        if parameter == ["kind", "KEYWORD_ONLY", "'settlement'"]:
-            parameter[2] = "None"
     assert {name: new[name] for name in old if not accepts_the_same_calls(old[name], new[name])} == {}
 
 
-@each_release
-def test_java_client_keeps_its_public_members(released):
-    old = java_members(java_library(release.source(released)))
+def test_java_client_keeps_its_public_members():
+    old = java_members(java_library(release.source(release.LATEST)))
     assert ("leasehold.RunBuilder", "public leasehold.Run start()") in old
     assert reachable(old) - java_members(java_library(release.ROOT)) == set()
 
 
-@pytest.mark.parametrize("released", release.since("0.3.0"))
-def test_starter_and_test_kit_keep_their_public_members(released):
-    trees = (release.source(released) / "clients/java", release.ROOT / "clients/java")
+def test_starter_and_test_kit_keep_their_public_members():
+    trees = (release.source(release.LATEST) / "clients/java", release.ROOT / "clients/java")
     old, new = (java_members(starter(modules)[0]) | java_members(kit(modules)[0]) for modules in trees)
     assert ("leasehold.TestLeasehold", "public void reset()") in old
     assert reachable(old) - new == set()
 
 
-@each_release
-def test_c_headers_keep_their_declarations(released):
-    old = declarations(release.source(released))
+def test_c_headers_keep_their_declarations():
+    old = declarations(release.source(release.LATEST))
     assert any("lease_worker_start(" in declaration for declaration in old)
     assert old - declarations(release.ROOT) == set()
 
 
-@each_release
-def test_released_java_program_compiles_against_the_current_client(released):
-    assert (java_probe(release.source(released), release.ROOT) / "ClientProbe.class").exists()
+def test_released_java_program_compiles_against_the_current_client():
+    assert (java_probe(release.source(release.LATEST), release.ROOT) / "ClientProbe.class").exists()

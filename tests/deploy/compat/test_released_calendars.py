@@ -1,11 +1,11 @@
-"""The calendars, the outbox and the files that release 0.5.0 stored, and its programs, through the upgrade."""
+"""The calendars, the outbox and the files that release 0.5.0 stored through the upgrade."""
 
 import pytest
 
 import release
 from job_site import EARLIER, HALF, LATER, SERVERS, assert_paid_once, problems, upgraded_site
 from test_released_jobs import (  # noqa: F401
-    test_stored_outbox__runs_each_row_once_with_either_forwarder,
+    test_stored_outbox__runs_each_row_once,
     test_stored_periods__are_recognized_and_continued,
 )
 from waiting import eventually
@@ -31,13 +31,12 @@ def test_stored_calendar__is_continued_with_the_job_after_it(site, client):
 
 
 @pytest.mark.parametrize("client", ["python", "spring"])
-def test_calendar_of_both_clients__reports_only_a_real_late_change(site, client):
+def test_stored_calendar__reports_only_a_real_late_change(site, client):
     def is_reported():
         assert site.new.catch_up(client, EARLIER) == "ALREADY_FINISHED ALREADY_FINISHED"
         return problems(site, f"{client}-")
 
     site.new.catch_up(client, EARLIER)
-    assert site.old.catch_up(client, EARLIER) == "ALREADY_FINISHED ALREADY_FINISHED"
     assert not is_reported()
     site.app.query("INSERT INTO sale VALUES (%s, %s, 5)", client, EARLIER)
     found = eventually(is_reported, 300, "a call compares again")
@@ -46,8 +45,8 @@ def test_calendar_of_both_clients__reports_only_a_real_late_change(site, client)
 
 @pytest.mark.parametrize("client", ["django", "spring"])
 def test_stored_files__are_deleted_unless_a_row_has_them_again(site, client):
-    """The outbox stays as the release has installed it, because Django does not repeat a migration."""
     archive = site.archives[client]
+    site.rolling.new.ctl("outbox", "install", "--app-database", archive.app.url)
     archive.call(release.ROOT, "1=", "4=used again")
     table = "archive_document" if client == "django" else "document"
     archive.app.query(f"INSERT INTO {table} (id, file) VALUES (3, 'restored')")

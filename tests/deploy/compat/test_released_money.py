@@ -1,4 +1,4 @@
-"""The seals, the transfers and the quarantine that release 0.6.0 stored, and its programs, through the upgrade.
+"""The seals, the transfers and the quarantine that release 0.6.0 stored through the upgrade.
 
 The tests of one server and client share a deployment. Each has periods of its own.
 """
@@ -75,9 +75,11 @@ def site(request, postgres, kafka, build, tmp_path_factory):
 
         rolling.upgrade()
         site.ctl, bank.fate = Leasectl.of(rolling.new, app_database=app.url), lambda _: "ok"
-        site.ctl("outbox", "install").check(YES)
-        app.forwarder(rolling.new)
         site.new = stack.enter_context(money_program("0.6.0", client, release.ROOT, rolling.new, app, bank, site.store))
+        assert "run 'leasectl apply'" in site.new("release approved")
+        (folder / "leasehold.ini").write_text("[application]\nname = shop\n[transfers]\n[files]\n")
+        site.ctl("apply", folder / "leasehold.ini").check(YES)
+        app.forwarder(rolling.new)
         site.new("work")
         yield site
 

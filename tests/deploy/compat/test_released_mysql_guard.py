@@ -21,7 +21,7 @@ def test_released_guard__keeps_its_pin_and_its_database(any_mysql_server, build,
             shop.database.script(SCHEMA)
         leasectl_for(release.build(release.V0_3_0), old.database.url())("guard", "add", *GUARD).check(YES)
         triggers, pin = old.sql("SHOW TRIGGERS"), old.pin().take(None)
-        assert old.findings() == [] and twin.leasectl("guard", "ls", "-o", "json").json == []
+        assert old.findings() == ["not_installed"] and twin.leasectl("guard", "ls", "-o", "json").json == []
         twin.leasectl("guard", "remove", "contract").check(DATA)
 
         if upgrade == "script":
@@ -31,12 +31,26 @@ def test_released_guard__keeps_its_pin_and_its_database(any_mysql_server, build,
         assert (old.sql("SHOW TRIGGERS"), old.findings(), twin.findings()) == (triggers, [], [])
         assert (old.sql.tries(EDIT), twin.sql.tries(EDIT), pin.close()) == (False, True, "unchanged")
 
-        for words in (GUARD, (*GUARD, "--take-over")):
-            old.guard(*words)
-            again = old.pin().take(None, f"contract@{old.database.name}")
-            assert (old.sql.tries(EDIT), again.digest, again.close()) == (False, pin.digest, "unchanged")
+        old.guard()
+        again = old.pin().take(None, f"contract@{old.database.name}")
+        assert (old.sql.tries(EDIT), again.digest, again.close()) == (False, pin.digest, "unchanged")
         assert len(old.sql("SHOW TRIGGERS")) == len(triggers) and old.sql("SHOW TRIGGERS") != triggers
         assert old.sql("SELECT COUNT(*) FROM lease_guard.guard") == [(2,)]
+
+
+def test_triggers_of_0_3_0__take_no_pin_once_their_procedure_is_lost(any_mysql_server, build):
+    with contextlib.ExitStack() as stack:
+        old, twin = (Shop(any_mysql_server.create_database(), build) for _ in range(2))
+        for shop in (old, twin):
+            stack.callback(shop.database.drop)
+            shop.database.script(SCHEMA)
+        leasectl_for(release.build(release.V0_3_0), old.database.url())("guard", "add", *GUARD).check(YES)
+        old.sql("DROP PROCEDURE lease_guard.meet")
+        twin.guard()
+        assert old.findings() == ["incomplete"]
+        old.guard()
+        pin = old.pin().take(None, f"contract@{old.database.name}")
+        assert (old.findings(), old.sql.tries(EDIT), pin.close()) == ([], False, "unchanged")
 
 
 @pytest.mark.parametrize("released", [release.V0_3_0, release.V0_4_0], ids=["0.3.0", "0.4.0"])  # whose guards are older

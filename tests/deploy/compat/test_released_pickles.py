@@ -1,6 +1,4 @@
-"""A task queue may hold a released client's pickles during an upgrade, and may give its workers the new client's."""
-
-import pytest
+"""A task queue may hold the latest release's pickles during an upgrade, and give its workers the new client's."""
 
 import release
 from applications import python
@@ -20,9 +18,8 @@ DUMP = f"{VALUES}print(pickle.dumps(values).hex())"
 LOAD = f"{VALUES}print(pickle.loads(bytes.fromhex(sys.argv[1])) == values)"
 
 
-@pytest.mark.parametrize("commit", release.since("0.4.0"))
-def test_part__loads_in_the_other_version(commit):
-    released, present = python(release.source(commit)), python()
+def test_part__loads_in_the_other_version():
+    released, present = python(release.source(release.LATEST)), python()
     for writer, reader in ((released, present), (present, released)):
         pickled = run([*writer, "-c", DUMP]).strip()
         assert run([*reader, "-c", LOAD, pickled]).strip() == "True"

@@ -1,4 +1,4 @@
-"""What a release left in an application's database, and its clients, through the upgrade of coordinator and guard.
+"""What a release left in an application's database through the upgrade of coordinator and guard.
 
 The tests of one release and server share a deployment, and go through its steps in order.
 """
@@ -14,7 +14,7 @@ import pytest
 
 import release
 from fixtures import folder_of
-from leasectl import YES
+from leasectl import NO, YES
 from place import Place
 from rolling import released_deployment
 from settlers import CHANGED, CLIENTS, PAYOUT, Settler
@@ -59,11 +59,16 @@ def site(request, postgres, kafka, build):
             statuses = pool.map(lambda name: old.settle(CRASHES[name][0], name, 1, "crash", **basis_of(name)), CRASHES)
         assert set(statuses) == {137, -9} and all(old.paid(name) == [1] for name in CRASHES)
         rolling.upgrade()
-        yield SimpleNamespace(old=old, new=new, database=database)
+        yield SimpleNamespace(old=old, new=new, database=database, version=version)
 
 
 @pytest.mark.parametrize("client", CLIENTS)
-def test_current_clients__work_on_the_released_guard(site, client):
+def test_current_clients__work_on_the_released_guard_or_ask_for_its_upgrade(site, client, capsys):
+    if site.version == "0.3.0":
+        assert site.new.settle(client, f"{client}-on-old", 1, resource="contract/19") != YES
+        assert "[record_outdated]" in capsys.readouterr().out and site.new.paid(f"{client}-on-old") == []
+        site.new.ctl("guard", "check").check(NO if site.new.is_mysql else YES)
+        return
     assert site.new.settle(client, f"{client}-on-old", 1, resource="contract/19") == YES
     assert site.new.paid(f"{client}-on-old") == [1]
     site.new.ctl("guard", "check").check(YES)
@@ -110,6 +115,7 @@ def test_crashed_run__continues_under_the_current_client_unless_it_was_edited(si
 
 
 @pytest.mark.parametrize("client", CLIENTS)
-def test_released_clients__work_on_the_upgraded_guard_and_its_fenced_table(site, client):
-    assert site.old.settle(client, f"{client}-on-new", 1, resource="contract/*") == YES
+def test_clients__work_on_the_upgraded_guard_and_its_fenced_table(site, client):
+    settler = site.old if release.VERSIONS[site.version] == release.LATEST else site.new
+    assert settler.settle(client, f"{client}-on-new", 1, resource="contract/*") == YES
     assert site.new.paid(f"{client}-on-new") == [1]

@@ -1,20 +1,28 @@
-"""Programs of each release since 0.2.0 against the current coordinator, with their own and current libraries."""
+"""Programs of the latest release against the current coordinator, with their own and current libraries."""
 
+import contextlib
+import re
 import secrets
+import sys
+from pathlib import Path
 
 import pytest
 
 import release
+from audit import QUICK
 from client_probes import ClientProbes
 from fixtures import folder_of
+from kafka import jars
 from place import Place
+from probe import Probes
+from processes import Child, run
 from rolling import released_deployment
 from waiting import eventually
 
 
-@pytest.fixture(scope="module", params=release.since("0.2.0"))
+@pytest.fixture(scope="module")
 def site(request, postgres, kafka, build):
-    with released_deployment(Place(postgres, kafka, build, folder_of(request, build)), request.param) as site:
+    with released_deployment(Place(postgres, kafka, build, folder_of(request, build))) as site:
         site.old.ctl("kind", "add", "sweep", "--mode", "pool", "--bundle", 20)
         site.upgrade()
         site.load_gate(release.ROOT)
@@ -100,3 +108,43 @@ def test_items_and_bundles(site, probes, name):
                   LEFT JOIN lease.leases l USING (kind, lease) WHERE starts_with(lease, %s) GROUP BY 1 ORDER BY 1"""
     # The probe fails names that end with 0 or 5 for good.
     eventually(lambda: site.database.query(states, (name,)) == [("dead", 6), ("finished", 24)], 60, "all have ended")
+
+
+def test_released_binary_runs_with_the_current_shared_library(site, build, monkeypatch):
+    monkeypatch.setenv("LD_LIBRARY_PATH", f"{build}/worker")
+    with contextlib.ExitStack() as cleanup:
+        probes = Probes(site.old)
+        cleanup.callback(probes.end)
+        program = probes.run(ttl_ms=600000)
+        libraries = Path(f"/proc/{program.process.pid}/maps").read_text()
+        assert f"{Path(build).resolve()}/worker/liblease-worker" in libraries
+        assert program.ask("start relinked 60000 album/3")["outcome"] == "granted"
+        refused = probes.run(ttl_ms=600000).ask("start second 60000 album/3")
+        assert (refused["outcome"], refused["held_by"]["holder"]) == ("held", program.holder)
+        assert program.ask_past_busy("finish 60000")["outcome"] == "finished"
+
+
+def check_examples(site, item, producer, worker, results):
+    environment = site.old.environment()
+    log = Path(site.new.folder) / f"{item}.log"
+    with contextlib.ExitStack() as running:
+        for command in (worker, results):
+            running.callback(Child(item, command, log, env=environment).start().stop)
+        run([*producer, "delivery.request", item], env=environment)
+        line = re.compile(rf"\d+ finished delivery/{item} fence \d+")
+        eventually(lambda: line.search(log.read_text()), 90, f"{log} shows the finished item", every=0.1)
+    assert site.lease(item) == ("finished",)
+
+
+def test_released_python_examples(site):
+    def program(name, *words):
+        return [sys.executable, "-u", site.released / f"examples/python/{name}.py", *words]
+
+    check_examples(site, "python", program("producer"), program("worker", "--kind", "delivery"), program("results"))
+
+
+def test_released_java_examples(site, tmp_path):
+    classpath = f"{tmp_path}:{jars()}/*"
+    run(["javac", f"-J{QUICK}", "-cp", classpath, "-d", tmp_path, *site.released.glob("examples/java/*.java")])
+    java = ["java", QUICK, "-Xmx128m", "-cp", classpath]
+    check_examples(site, "java", [*java, "Producer"], [*java, "Worker", "delivery"], [*java, "Results"])

@@ -1,4 +1,4 @@
-"""The unfinished runs that release 0.3.0 stored are reported like new ones."""
+"""The unfinished runs and rebuilds that a release has stored go on like new ones."""
 
 import release
 from leasectl import YES, Leasectl
@@ -23,3 +23,21 @@ def test_unfinished_runs_of_the_release__get_their_advice(bare_place):
     advice = bare_place.database.query("SELECT lease, split_part(command, ' ', 2) FROM lease.run_problems ORDER BY 1")
     assert advice == [("cancelled", "retry"), ("changed", "start-over")]
     assert bare_place.database.value("SELECT bool_and(has_pin) FROM lease.run_work")
+
+
+def test_rebuild_in_the_second_pass_of_0_9_0__restates_every_lease(bare_place):
+    ctl = Leasectl.of(bare_place)
+    ctl("migrate", "--sql-dir", release.source(release.V0_9_0) / "sql").check(YES)
+    lane = Lane(bare_place.database.conninfo)
+    for name in "abc":
+        lane.decide(lane.grant_of(start(name)).says("finish"))
+    epoch = lane.value("SELECT epoch FROM lease.relay_take('test')")
+    lane.query("SELECT lease.relay_advance(%s, 1, '{}', '{}', '{}')", (epoch,))
+    lane.query("SELECT lease.begin_rebuild(%s, true)", (epoch,))
+    while not lane.value("SELECT restated FROM lease.state_rebuild"):
+        lane.query("SELECT lease.continue_rebuild(%s, 1)", (epoch,))
+    lane.commit()
+    ctl("migrate").check(YES)
+    assert lane.value("SELECT is_last FROM lease.continue_rebuild(%s, 1000)", (epoch,))
+    assert {row["subject"] for row in lane.journal() if row["reason"] == "rebuilt"} == set("abc")
+    lane.close()

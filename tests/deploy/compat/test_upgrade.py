@@ -1,22 +1,16 @@
-"""The current version carries on with what the release stored, and the released clients keep working against it.
+"""The current version carries on with what release 0.1.0 has stored.
 
 The tests share one upgraded deployment. The audit comes last so that it covers what the others did.
 """
 
 import contextlib
-import re
-import sys
-from pathlib import Path
 
 import psycopg2
 import pytest
 
-import release
-from audit import QUICK, Books
+from audit import Books
 from fixtures import folder_of
-from kafka import jars
 from place import Place
-from processes import Child, run
 from released_deployment import FILE_BYTES, HOLD, Deployment
 from waiting import eventually
 
@@ -90,71 +84,25 @@ def test_gate_remembers_fences_and_effects(site):
     assert site.admit("live", "third") == "stale"
 
 
-def test_workers_of_both_versions_complete_the_cleanups(site):
+def test_worker_completes_the_cleanups(site):
     revoke(site, "cleanup", "half-removed")
     current = site.file_worker(site.new, "current")
     site.wait_state("half-removed", "finished")
     site.wait_state("by-payload", "finished")
-    assert current.stop()
-    released = site.file_worker(site.old, "released")
     site.send("cleanup.request", "later")
     site.wait_state("later", "finished")
-    assert released.stop()
+    assert current.stop()
     assert site.files.on_disk() == {"account/kept.v0": FILE_BYTES}
     assert site.files.used("account") == FILE_BYTES
 
 
-def test_both_versions_complete_a_half_written_settlement(site):
-    site.paused.resume()
-    assert site.paused.wait()[0] == 0, site.paused.log()
+def test_successor_completes_a_half_written_settlement(site):
     revoke(site, "settlement", "crashed")
     successor = site.settlement(site.new, "crashed")
     assert successor.wait()[0] == 0, successor.log()
     assert [lines for _, lines in site.royalty.fences("crashed")] == [500, 500]
-    for name in ("paused", "crashed"):
-        total = site.royalty.right_total([f"track-contract/{name}"])
-        assert site.royalty.settlement(name)[:3] == ("settled", 1000, total)
-
-
-def test_released_library_finishes_the_run_that_it_held_through_the_upgrade(site):
-    assert site.library.ask_past_busy("advance calculated 60000")["outcome"] == "advanced"
-    assert site.library.ask_past_busy("finish 60000")["outcome"] == "finished"
-
-
-def test_released_binary_runs_with_the_current_shared_library(site, build, monkeypatch):
-    monkeypatch.setenv("LD_LIBRARY_PATH", f"{build}/worker")
-    program = site.probes.run(ttl_ms=600000)
-    assert f"{Path(build).resolve()}/worker/liblease-worker" in Path(f"/proc/{program.process.pid}/maps").read_text()
-    assert program.ask("start relinked 60000 album/3")["outcome"] == "granted"
-    refused = site.probes.run(ttl_ms=600000).ask("start second 60000 album/3")
-    assert (refused["outcome"], refused["held_by"]["holder"]) == ("held", program.holder)
-    assert program.ask_past_busy("finish 60000")["outcome"] == "finished"
-
-
-def check_examples(site, item, producer, worker, results):
-    environment = site.old.environment()
-    log = Path(site.new.folder) / f"{item}.log"
-    with contextlib.ExitStack() as running:
-        for command in (worker, results):
-            running.callback(Child(item, command, log, env=environment).start().stop)
-        run([*producer, "delivery.request", item], env=environment)
-        line = re.compile(rf"\d+ finished delivery/{item} fence \d+")
-        eventually(lambda: line.search(log.read_text()), 90, f"{log} shows the finished item", every=0.1)
-    assert site.states()[item] == "finished"
-
-
-def test_released_python_examples(site):
-    def program(name, *words):
-        return [sys.executable, "-u", release.source() / f"examples/python/{name}.py", *words]
-
-    check_examples(site, "python", program("producer"), program("worker", "--kind", "delivery"), program("results"))
-
-
-def test_released_java_examples(site, tmp_path):
-    classpath = f"{tmp_path}:{jars()}/*"
-    run(["javac", f"-J{QUICK}", "-cp", classpath, "-d", tmp_path, *release.source().glob("examples/java/*.java")])
-    java = ["java", QUICK, "-Xmx128m", "-cp", classpath]
-    check_examples(site, "java", [*java, "Producer"], [*java, "Worker", "delivery"], [*java, "Results"])
+    total = site.royalty.right_total(["track-contract/crashed"])
+    assert site.royalty.settlement("crashed")[:3] == ("settled", 1000, total)
 
 
 def test_audit_passes_over_the_history_of_both_versions(site):

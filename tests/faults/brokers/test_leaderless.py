@@ -44,7 +44,7 @@ def test_a_leaderless_partition_is_reported_and_burns_no_attempt(bare_wide_place
     assert ("no_leader", name) in [(row["problem"], row["subject"]) for row in place.ctl_json("stuck")]
     assert f"no leader for {name}" in leasectl("doctor").check(NO).out
 
-    worker = LeaseWorker(release.view_of(place), "released", "cleanup", files=files).start()
+    worker = LeaseWorker(release.view_of(place, release.LATEST), "released", "cleanup", files=files).start()
     cluster.heal()
     states = "SELECT state, attempt FROM lease.leases"
     eventually(lambda: database.query(states) == [("finished", 1)] * 4, 120, "the items are finished")

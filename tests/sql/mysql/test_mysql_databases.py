@@ -124,7 +124,7 @@ def test_printed_script__upgrades_only_if_it_was_printed_for_that(shop):
     with pytest.raises(AssertionError, match="print it from this server"):
         load(shop.database, current)
     upgrade = shop.leasectl("guard", "add", *GUARD, "--print-sql").check(YES).out
-    assert "DROP PROCEDURE" not in current and "DROP PROCEDURE IF EXISTS lease_guard.meet\n" not in upgrade
+    assert "DROP PROCEDURE" not in current and "DROP PROCEDURE IF EXISTS lease_guard.meet_rivals\n" in upgrade
     load(shop.database, upgrade)
     load(shop.database, current)
 

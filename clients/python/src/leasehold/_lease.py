@@ -5,8 +5,7 @@ from typing import Any
 
 from . import _async, _frameworks
 from ._attempt import block, managed
-from ._attempt.attempt import Attempt
-from ._attempt.attempt import Terms as Terms  # pickles of release 0.3.0 look for it here
+from ._attempt.attempt import Attempt, Terms
 from ._attempt.checks import Hold, Moment
 from ._attempt.ledger import Event, Fact
 from ._db import bridge, sql

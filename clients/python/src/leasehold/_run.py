@@ -59,8 +59,6 @@ class Run(Lease):
     If one of its Django or SQLAlchemy transactions is open, the ending is sent when that transaction ends.
     """
 
-    _warns_of_once = _announces_once = False  # a pickle of release 0.3.0 has neither
-
     def __init__(self, runs: Runs, grant: Json, asked: float, terms: Terms, basis: Basis, start: Json) -> None:
         super().__init__(grant, asked, terms)
         self.unguarded: set[str] = set()
@@ -78,6 +76,7 @@ class Run(Lease):
         self._is_recurring, self._has_resources = "recurring" in start, "resources" in start
         self._has_earlier_commits = bool(grant.get("earlier_commits"))
         self._warns_of_once = bool(grant.get("unfinished_predecessor"))
+        self._announces_once = False
         self._is_reopened, self._has_digest = bool(grant.get("reopened")), False
         self._accepted_by: str | None = grant.get("accepted_by")
         self._verdict: Json | None = None

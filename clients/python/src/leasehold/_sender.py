@@ -16,9 +16,7 @@ from ._job.transactions import Transactions
 from ._money import names
 from ._money.held_transfer import SenderOptions
 from ._money.hold_rechecks import HoldRechecks
-from ._money.transfer import BankUnavailable as BankUnavailable  # Pickles of release 0.6.0 look for these here.
-from ._money.transfer import Transfer as Transfer
-from ._money.transfer import TransferRefused as TransferRefused
+from ._money.transfer import Transfer
 from ._money.transfer_attempt import TransferAttempt, put_off
 from ._types import DatabaseSource, OutputColumn
 from ._wire import Json, reason_of

@@ -1,10 +1,9 @@
 -- $1 a JSON array of [run, payee, state, amount, key_number, sends, detail, currency, verdict]. It writes each record.
--- With generation 0, a Sender of release 0.7.0 does not take its next attempt for an operator's retry.
 -- A transfer that stays begun keeps its sends, or a repeated command would let it leave without an operator.
-INSERT INTO leasehold_transfer (run, payee, state, amount, key_number, sends, detail, fence, failures /*new , currency, verdict */)
-SELECT e ->> 0, e ->> 1, e ->> 2, e ->> 3, (e ->> 4)::int, (e ->> 5)::int, e ->> 6, 0, 0 /*new , NULLIF(e ->> 7, ''), NULLIF(e ->> 8, '') */
+INSERT INTO leasehold_transfer (run, payee, state, amount, key_number, sends, detail, fence, failures, currency, verdict)
+SELECT e ->> 0, e ->> 1, e ->> 2, e ->> 3, (e ->> 4)::int, (e ->> 5)::int, e ->> 6, 0, 0, NULLIF(e ->> 7, ''), NULLIF(e ->> 8, '')
   FROM json_array_elements($1::text::json) AS e
 ON CONFLICT (run, payee) DO UPDATE SET state = EXCLUDED.state, amount = EXCLUDED.amount, key_number = EXCLUDED.key_number,
        sends = GREATEST(EXCLUDED.sends, CASE WHEN leasehold_transfer.state = 'begun' AND EXCLUDED.state = 'begun'
                                               AND leasehold_transfer.key_number = EXCLUDED.key_number THEN leasehold_transfer.sends ELSE 0 END),
-       detail = EXCLUDED.detail, generation = 0 /*new , verdict = EXCLUDED.verdict, keyed_at = NULL */
+       detail = EXCLUDED.detail, verdict = EXCLUDED.verdict, keyed_at = NULL

@@ -3,5 +3,5 @@
 SELECT CONCAT(run, '/', payee) FROM leasehold_transfer
  WHERE state = 'sent' AND detail IS NOT NULL
     OR state = 'unsent' AND detail LIKE '% was sent, and %'
-    /*new OR payment > 1 AND run IN (SELECT REPLACE(note.run, '/~released/', '/') FROM leasehold_job note
-                                      WHERE note.run LIKE '%/~released/%' AND REPLACE(note.last_position, ' ', '') LIKE '%"redone":true%') */
+    OR payment > 1 AND run IN (SELECT REPLACE(note.run, '/~released/', '/') FROM leasehold_job note
+                                WHERE note.run LIKE '%/~released/%' AND REPLACE(note.last_position, ' ', '') LIKE '%"redone":true%')

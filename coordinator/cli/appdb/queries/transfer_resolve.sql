@@ -1,5 +1,4 @@
 -- $1 run, $2 payee, $3 the new state, $4 receipt or NULL, $5 the operator and the reason, $6 the amount, $7 the state in which
 -- the record was read, $8 the verdict.
-UPDATE leasehold_transfer SET state = $3, receipt = $4, resolved_by = LEFT($5, 1000), amount = $6
-       /*new , verdict = $8 */
+UPDATE leasehold_transfer SET state = $3, receipt = $4, resolved_by = LEFT($5, 1000), amount = $6, verdict = $8
  WHERE run = $1 AND payee = $2 AND state = $7

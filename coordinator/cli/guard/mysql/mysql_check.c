@@ -144,7 +144,9 @@ static bool check_guards(struct check *check) {
                                 "incomplete or hidden from the login, or does not list this database', "
                                 "'run ''leasectl guard add'' again for each type'");
     if (session->version < MYSQL_FENCED_VERSION)
-        return session->version == 0 || print_concerned(check, "CALL lease_guard.check_guards()");
+        return session->version == 0 ||
+               print_all(check, "SELECT NULL, NULL, 'not_installed', 'true', 'lease_guard is from an older release', "
+                                "'run ''leasectl apply'', or ''leasectl guard add'' again for each type'");
     return print_concerned(check, "CALL lease_guard.check_guards(DATABASE())") &&
            (check->has_query || check_fences(check)) &&
            mysql_session_query(&check->session, mysql_embedded("queries/slow_partitions.sql"), NULL,
@@ -177,8 +179,6 @@ enum cli_exit mysql_check_run(struct cli *cli, const struct output_column *colum
     buf_release(&json);
     buf_release(&check.types);
     buf_release(&check.outputs);
-    if (is_ok && check.session.version > 0 && check.session.version < MYSQL_FENCED_VERSION)
-        cli_note(cli, "until 'leasectl guard add' upgrades lease_guard, each commit of a run reads all covered rows");
     if (is_ok && check.findings == 0 && check.tables == 0)
         return mysql_session_close(&check.session, true, app_db_fail_unguarded(cli));
     if (is_ok && check.findings == 0)

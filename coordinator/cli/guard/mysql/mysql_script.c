@@ -10,17 +10,16 @@
 #include <zlib.h>
 
 /* With the version of the guard that last changed each. An upgrade replaces no other file's procedures:
- * while one is being replaced, calls of it fail. edits.sql must not change, because triggers would then miss edits.
- * setup.sql records the version. */
+ * while one is being replaced, calls of it fail. setup.sql records the version. */
 static const struct {
     const char *path;
     int changed;
 } installed_files[] = {
-    {"guard/tables.sql", 3}, {"guard/scope.sql", 2},    {"guard/annexes.sql", 2}, {"guard/fenced.sql", 3},
-    {"guard/edits.sql", 1},  {"guard/slots.sql", 2},    {"guard/witness.sql", 3}, {"guard/freezing.sql", 2},
-    {"guard/homes.sql", 2},  {"guard/prepared.sql", 2}, {"guard/health.sql", 2},  {"guard/digest.sql", 3},
-    {"guard/rows.sql", 2},   {"guard/terms.sql", 2},    {"guard/pins.sql", 2},    {"guard/purge.sql", 2},
-    {"guard/calls.sql", 3},  {"guard/links.sql", 3},    {"guard/reports.sql", 2}, {"guard/setup.sql", 3},
+    {"guard/tables.sql", 3},   {"guard/scope.sql", 2},   {"guard/annexes.sql", 2},  {"guard/fenced.sql", 3},
+    {"guard/slots.sql", 2},    {"guard/witness.sql", 3}, {"guard/freezing.sql", 2}, {"guard/homes.sql", 2},
+    {"guard/prepared.sql", 2}, {"guard/health.sql", 2},  {"guard/digest.sql", 3},   {"guard/rows.sql", 2},
+    {"guard/terms.sql", 2},    {"guard/pins.sql", 2},    {"guard/purge.sql", 2},    {"guard/calls.sql", 3},
+    {"guard/links.sql", 3},    {"guard/reports.sql", 2}, {"guard/setup.sql", 3},
 };
 
 static const char create_procedure[] = "CREATE PROCEDURE ";
@@ -127,6 +126,7 @@ void mysql_script_install(struct buf *script, int from_version, bool takes_over)
     mysql_script_add(script, "SET @lease_guard_from = %d", from_version);
     for (size_t i = 0; i < sizeof installed_files / sizeof *installed_files; i++)
         install_file(script, installed_files[i].path, installed_files[i].changed > from_version, takes_over);
+    add_file(script, mysql_embedded("queries/suspend_old_guards.sql"));
 }
 
 void mysql_script_install_gate(struct buf *script, int from_version, bool takes_over) {

@@ -52,6 +52,7 @@ class RunBasis(Basis):
     def _find_pin(self, source: Source, is_named: bool) -> None:
         """A run without guarded rows needs an empty pin if a fenced table is to accept its rows."""
         types = self._types
+        guarded: dict[str, tuple[Any, ...]] = {}
         try:
             database = self._databases.database_of(source)
             guards = listed(database, "SELECT * FROM lease_guard.types", is_named, as_work=True) if types else []
@@ -64,7 +65,7 @@ class RunBasis(Basis):
         except Exception as error:
             if types and is_named and sql.sqlstate(error) == "42501":
                 raise LeaseError("this login may not use the guard: GRANT USAGE ON SCHEMA lease_guard to it") from error
-            if types and is_named:
+            if guarded or (types and is_named):
                 raise
             sought = (
                 "fenced tables, which will refuse the rows of this run" if is_named else "guards in Django's database"

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager
 from typing import Any
 
+from .. import _messages as messages
 from .._attempt.attempt import Attempt
 from .._db import sql
 from .._db.database import Database, begin
@@ -81,8 +82,10 @@ class Pin:
 
     @classmethod
     def of(cls, database: Database, rows: Mapping[str, tuple[Any, ...]]) -> "Pin":
-        """From each type's row of lease_guard.types: the type, needs_pin and, since 0.4.0, the guard's name."""
-        guards = {name: sql.text_of(row[2]) if len(row) > 2 else name for name, row in rows.items() if row[1]}
+        """From each type's row of lease_guard.types: the type, needs_pin and the guard's name."""
+        if any(len(row) < 3 for row in rows.values()):
+            raise LeaseError(messages.RECORD_OUTDATED.reason("lease_guard"))
+        guards = {name: sql.text_of(row[2]) for name, row in rows.items() if row[1]}
         return cls(database, guards, bool(guards))
 
     def take(self, attempt: Attempt, resources: Iterable[str], until: float) -> str | None:

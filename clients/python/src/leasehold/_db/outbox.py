@@ -21,7 +21,7 @@ _MORE = {
     "remember": ", %s::text, %s::text",
 }
 _CAN_CONFIRM = """
-    SELECT lease_outbox.version() >= 3 AND current_setting('transaction_isolation') = 'read committed'
+    SELECT current_setting('transaction_isolation') = 'read committed'
            AND NOT EXISTS (SELECT FROM lease_outbox.item WHERE kind = %s AND name = ANY (%s::text[]))"""
 _IS_INSTALLED = {
     sql.POSTGRESQL: "SELECT 1 FROM pg_namespace WHERE nspname = 'lease_outbox'",
@@ -160,22 +160,17 @@ def _call(connection: sql.Connection, routine: str, kind: str, keys: str | list[
         return [sql.text_of(row[0]) for row in sql.rows(connection, query, [kind, keys, *more])]
 
 
-def _call_if_present(connection: sql.Connection, routine: str, kind: str, keys: list[str]) -> list[Any] | None:
-    """A procedure of version 3, on MySQL, where a failed call leaves the transaction as it was."""
+def _call_in_parts(connection: sql.Connection, routine: str, kind: str, keys: list[str]) -> list[Any]:
+    """Returns all columns of a procedure on MySQL."""
     query, rows = f"CALL leasehold_{routine}(%s, %s)", []
-    try:
-        for part in _parts(keys):
-            rows += sql.rows(connection, query, [kind, json.dumps(part, ensure_ascii=False)])
-    except Exception as error:
-        if sql.is_missing_routine(error):
-            return None
-        raise
+    for part in _parts(keys):
+        rows += sql.rows(connection, query, [kind, json.dumps(part, ensure_ascii=False)])
     return [tuple(map(sql.text_of, row)) for row in rows]
 
 
 class _Tables:
     def store(self, connection: sql.Connection, kind: str, keys: list[str], text: str | None, delay: float) -> None:
-        if len(keys) == 1:  # which version 1 of the outbox can do too
+        if len(keys) == 1:
             _call(connection, "enqueue", kind, keys[0], text, delay)
         else:
             for part in _parts(keys):
@@ -198,17 +193,15 @@ class _Tables:
     def reference(self, connection: sql.Connection, kind: str, keys: list[str]) -> list[str]:
         with _dialect_of(connection) as dialect:
             if dialect == sql.MYSQL:
-                if (rows := _call_if_present(connection, "reference_all", kind, keys)) is not None:
-                    return list(map(dict(rows).__getitem__, keys))
-                query = "CALL leasehold_reference(%s, %s)"
-                return [sql.text_of(sql.select(connection, query, kind, key)[0]) for key in keys]
+                verdicts = dict(_call_in_parts(connection, "reference_all", kind, keys))
+                return [verdicts[key] for key in keys]
             return [row[0] for part in _parts(keys) for row in sql.rows(connection, _REFERENCE_ALL, [kind, part])]
 
     def can_confirm(self, connection: sql.Connection, kind: str, keys: list[str]) -> bool:
         """Whether `confirm` before the commit can take the place of `reference`, because no key has a row."""
         with _dialect_of(connection) as dialect:
             if dialect == sql.MYSQL:
-                return _call_if_present(connection, "queued", kind, keys) == []
+                return not _call_in_parts(connection, "queued", kind, keys)
             return all(sql.select(connection, _CAN_CONFIRM, kind, part)[0] for part in _parts(keys))
 
     def confirm(self, connection: sql.Connection, kind: str, keys: list[str], seconds: float) -> list[str]:
@@ -264,13 +257,9 @@ class _Tables:
         return _call(connection, "begin_work", kind, keys)
 
     def lock_one(self, connection: sql.Connection, kind: str, key: str) -> bool:
-        """`lock_sent` for one key. On MySQL, a call that fails leaves the transaction as it was."""
+        """`lock_sent` for one key."""
         if sql.dialect(sql.driver_of(connection)) == sql.MYSQL:
-            try:
-                return bool(sql.rows(connection, "CALL leasehold_lock_one(%s, %s)", [kind, key]))
-            except Exception as error:  # an outbox of release 0.6.0 lacks it
-                if not (sql.is_missing_routine(error) or sql.is_denied(error)):
-                    raise
+            return bool(_call(connection, "lock_one", kind, key))
         return bool(self.lock_sent(connection, kind, [key]))
 
     def begin_one(self, connection: sql.Connection, kind: str, key: str) -> None:

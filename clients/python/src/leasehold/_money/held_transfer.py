@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from .. import _messages as messages
 from .._db import outbox
-from .._errors import LeaseError, LeaseLost
+from .._errors import LeaseLost
 from .._item import Item
 from .._wire import encode
 from . import names, tables
@@ -70,7 +70,6 @@ class HeldTransfer:
         self._plan, self.release_note = transfers.read_plan_and_note()
         self._seal = self._plan.seal or ""
         stored = transfers.read(self._seal, self.key)
-        self._has_old_schema = stored.has_old_schema
         self.stored_row = stored.row
         """The record as the database has it."""
         row = stored.row or TransferRow()
@@ -99,12 +98,12 @@ class HeldTransfer:
         # leasectl writes a record without a fence, and may not have known the currency.
         if row.fence == 0 and row.currency is None and "/" in self.key:
             row = row._replace(currency=self.facts.currency)
-        return row._replace(fence=self._item.fence, generation=self._item.generation)
+        return row._replace(fence=self._item.fence)
 
     def try_write(self, driver: Any, row: TransferRow) -> bool:
         """Returns False if the record has changed since this attempt last read or wrote it."""
         transfers = TransferTables(driver, self.run)
-        if not transfers.write(self.key, self.stored_row, row, has_old_schema=self._has_old_schema):
+        if not transfers.write(self.key, self.stored_row, row):
             return False
         self.stored_row = row
         return True
@@ -126,8 +125,6 @@ class HeldTransfer:
     def _require_usable(self, stored: StoredTransfer, row: TransferRow, options: SenderOptions) -> None:
         if row.fence > self._item.fence:
             raise LeaseLost(f"{self._item} has a successor")
-        if stored.has_old_schema and options.keys_last:
-            raise LeaseError(messages.RECORD_OUTDATED.reason("keys_last"))
         may_call_function = row.state is not State.SENT or stored.has_notices
         if options.payee and may_call_function:
             self._require_payee_column(options.payee)

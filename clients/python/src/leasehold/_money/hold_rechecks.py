@@ -131,7 +131,7 @@ class HoldRechecks:
         if not isinstance(reason, str) or not reason:
             raise _NeedsAttempt
         asked = row._replace(failures=row.failures + 1, detail=reason_of(reason)[:DETAIL_CHARACTERS])
-        transfers.write(key, row, asked, has_old_schema=stored.has_old_schema)  # An attempt that was faster wins.
+        transfers.write(key, row, asked)  # An attempt that was faster wins.
         return asked.failures
 
     def _move(self, transactions: Transactions, name: str, delay: int) -> None:

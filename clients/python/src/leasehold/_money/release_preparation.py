@@ -23,6 +23,8 @@ class ReleasePreparation:
     def prepare(self, transactions: Transactions, failures: EarlyFailureReporter) -> None:
         self._require_outbox(transactions, failures)
         self._create_tables(transactions)
+        with transactions.on_driver() as driver:
+            tables.require_current_table(driver)
         JobStore(self._label).read_or_create(transactions)
 
     def _require_outbox(self, transactions: Transactions, failures: EarlyFailureReporter) -> None:
@@ -41,13 +43,9 @@ class ReleasePreparation:
     def _create_tables(self, transactions: Transactions) -> None:
         """If the login may not create them, one error has all the statements, so that a DBA is asked only once."""
         refusals = []
-        existing = set[str]()
         for table, columns in transfer_columns.COLUMNS.items():
-            if table == "return" and "transfer" in existing:
-                continue  # The tables may be those of release 0.6.0, which only `leasectl apply` extends.
             try:
-                if not create_table(transactions, tables.name_of(table), columns, self._label):
-                    existing.add(table)
+                create_table(transactions, tables.name_of(table), columns, self._label)
             except LeaseError as refusal:
                 refusals.append(refusal)
         if refusals:

@@ -5,7 +5,6 @@ from decimal import Decimal
 from typing import Any
 
 from .. import _messages as messages
-from .._errors import LeaseError
 from .._wire import Json, reason_of
 from . import names, tables
 from .tables import TransferTables
@@ -32,8 +31,6 @@ def record(driver: Any, enqueue: Callable[[str, Json], None], reference: str | N
     seal = transfers.read_seal() or ""
     for key, named_payment in names.readings_of(ending):
         stored = transfers.read(seal, key)
-        if stored.has_old_schema:
-            raise LeaseError(messages.RECORD_OUTDATED.reason("a return"))
         if stored.row is None or not seal:
             continue
         payment = _choose_payment(stored.row, transfers.read_notices(key), notice_id, named_payment)
@@ -60,8 +57,7 @@ def _choose_payment(row: TransferRow, notices: list[ReturnNotice], notice_id: st
 
 def _find_reference(driver: Any, given: str | None, receipt: str) -> str:
     """Returns the reference of the only payment that has the bank's id."""
-    if tables.has_old_schema(driver):
-        raise LeaseError(messages.RECORD_OUTDATED.reason("a return"))
+    tables.require_current_table(driver)
     payments = tables.find_payments(driver, receipt)
     if not payments:
         raise ValueError(messages.RETURN_OF_UNKNOWN_ID(repr(given and given[:300]), repr(receipt)))

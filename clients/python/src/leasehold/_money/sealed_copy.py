@@ -6,14 +6,14 @@ Senders pay from the copy and not from the output, so no edit can come between t
 from typing import Any
 
 from .. import _messages as messages
-from .._errors import LeaseError, Unsendable
+from .._errors import Unsendable
 from .._job.output.entries import Name
 from .._job.sealing.seal_faults import fault_of_payment, find_fault
 from .._job.sealing.sealed_rows import SealedRows
 from .._job.store import release_note
 from .._job.store.plan import Plan
 from .._job.store.release_note import ReleaseNote
-from . import names, tables
+from . import names
 from .due_amounts import DueAmounts
 
 
@@ -35,8 +35,6 @@ class SealedCopy:
         """Makes this the period's only copy. Returns whether it is new, and so has just been compared."""
         copied_seals = self.amounts.read_seals()
         earlier_seals = [seal for seal in copied_seals if seal != self.seal]
-        if self.plan.has_currency and tables.has_old_schema(self._driver):
-            raise LeaseError(messages.RECORD_OUTDATED.reason("a seal's currency"))
         is_new = self.seal not in copied_seals
         if is_new:
             rows = SealedRows(self._driver, self.run, self.plan)

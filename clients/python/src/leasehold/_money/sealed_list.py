@@ -17,8 +17,7 @@ from .._job.store.plan import Plan
 from .._job.transactions import Transactions
 from . import names, spreadsheet
 from .minor_units import has_fraction
-from .preview import Payment as Payment  # Pickles of release 0.7.0 look for it here.
-from .preview import ReleasePreview, preview_of, totals_of
+from .preview import Payment, ReleasePreview, preview_of, totals_of
 from .released import ReleasedPeriod
 from .sealed_copy import refuse_fault
 

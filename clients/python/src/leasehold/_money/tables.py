@@ -3,7 +3,9 @@
 import time
 from typing import Any, NamedTuple
 
+from .. import _messages as messages
 from .._db import sql
+from .._errors import LeaseError
 from .._job.store import job_table, release_note
 from .._job.store.job_row import JobRow
 from .._job.store.plan import Plan
@@ -13,7 +15,6 @@ from .transfer_row import NOTICE_ID_CHARACTERS, ReturnNotice, TransferRow
 
 FIRST_LIST = "first"
 """The `seal` of the first list that a redo has replaced. leasehold_due has it under the run of the release note."""
-_OLD_COLUMNS = TransferRow._fields[: TransferRow._fields.index("currency")]
 _CLOCKS = {sql.POSTGRESQL: "SELECT extract(epoch FROM clock_timestamp())", sql.MYSQL: "SELECT UNIX_TIMESTAMP()"}
 
 
@@ -27,8 +28,6 @@ class StoredTransfer(NamedTuple):
     """The amount that is due under the seal that was asked for."""
     row: TransferRow | None
     has_notices: bool
-    has_old_schema: bool
-    """Whether leasehold_transfer has only the columns of release 0.6.0."""
 
 
 class TransferTables:
@@ -64,12 +63,13 @@ class TransferTables:
             f"FROM (SELECT 1 AS one) one LEFT JOIN {self._records} t ON t.run = %s AND t.payee = %s"
         )
         columns = sql.named(self._driver, query, self._run, seal, key, self._run, key)
+        if "noticed" not in columns:
+            raise LeaseError(messages.RECORD_OUTDATED.reason(self._records))
         row = None
         if columns["state"]:
-            values = {name: columns[name] for name in TransferRow._fields if name in columns}
+            values = {name: columns[name] for name in TransferRow._fields}
             row = TransferRow(**values)._replace(state=State(columns["state"]))
-        has_notices = bool(columns.get("noticed"))
-        return StoredTransfer(columns["due"], row, has_notices, has_old_schema="noticed" not in columns)
+        return StoredTransfer(columns["due"], row, has_notices=bool(columns["noticed"]))
 
     def read_first_due(self, key: str) -> str | None:
         """Returns the transfer's amount in the first list that a redo has replaced."""
@@ -77,10 +77,9 @@ class TransferTables:
         rows = sql.texts(self._driver, query, self._run_of_note, FIRST_LIST, key)
         return rows[0][0] if rows else None
 
-    def write(self, key: str, last: TransferRow | None, row: TransferRow, *, has_old_schema: bool) -> bool:
+    def write(self, key: str, last: TransferRow | None, row: TransferRow) -> bool:
         """Returns False unless the record is still `last`. If that is None but a record exists, the insert raises."""
-        columns = _OLD_COLUMNS if has_old_schema else TransferRow._fields
-        values = {name: getattr(row, name) for name in columns} | {"state": row.state.value}
+        values = row._asdict() | {"state": row.state.value}
         if last is None:
             marks = ", ".join("%s" for _ in values)
             insert = f"INSERT INTO {self._records} (run, payee, {', '.join(values)}) VALUES (%s, %s, {marks})"
@@ -121,9 +120,9 @@ class TransferTables:
         return sql.texts(self._driver, statement, self._run, *values)
 
 
-def has_old_schema(driver: Any) -> bool:
-    """Whether leasehold_transfer has only the columns of release 0.6.0. Reading any transfer shows that."""
-    return TransferTables(driver, run="").read(seal="", key="").has_old_schema
+def require_current_table(driver: Any) -> None:
+    """Raises if leasehold_transfer is from an older release. Reading any transfer shows that."""
+    TransferTables(driver, run="").read(seal="", key="")
 
 
 def read_clock(driver: Any) -> int:

@@ -209,15 +209,13 @@ class TransferAttempt:
         if isinstance(error, UnusableReceipt):
             self._reason_to_wait = messages.RECEIPT_UNUSABLE(call.function.value, error.args[0])
             return self._after(call, answer, self._reason_to_wait)
-        self._reason_to_wait = (
-            f"{self._failed_call}; until the next attempt, 'leasectl transfer ls' has the message"
-        )
+        self._reason_to_wait = f"{self._failed_call}; until the next attempt, 'leasectl transfer ls' has the message"
         return self._after(call, answer, _detail_of(error))
 
     # ---- the ending ----
 
     def _end(self, end: End) -> Json | None:
-        if "transfer" in self._item.payload and end.state is not State.FAILED:
+        if end.state is not State.FAILED:
             self._item._ending_fields = {"transfer": self._copy_for_coordinator(end)}
         if end.state is State.SENT:
             return None if end.row else {"nothing_due": True}
@@ -227,8 +225,7 @@ class TransferAttempt:
         write = log.info if end.state in (State.HELD, State.WAITING) else log.warning
         write("%s has ended: %s", self._item, reason)
         code = None if end.state is State.FAILED else end.state.value
-        later_payment = end.row.payment if end.row and end.row.payment > 1 else None
-        self._item._give_up("fail", fields(reason=reason, retry=False, code=code, payment=later_payment))
+        self._item._give_up("fail", fields(reason=reason, retry=False, code=code))
         return None
 
     def _reason_of(self, end: End) -> str:

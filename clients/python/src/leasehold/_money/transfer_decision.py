@@ -199,7 +199,6 @@ def _row_after_return(paid: TransferRow, facts: TransferFacts) -> TransferRow:
         amount=paid.amount,
         fence=paid.fence,
         detail=notice.reason or None,
-        generation=paid.generation,
         currency=paid.currency,
         payment=paid.payment + 1,
     )

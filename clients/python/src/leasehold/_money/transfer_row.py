@@ -11,7 +11,7 @@ DETAIL_CHARACTERS = 1000
 
 
 class TransferRow(NamedTuple):
-    """A transfer's record. The fields are named like the columns, and release 0.6.0 had those up to `generation`."""
+    """A transfer's record. The fields are named like the columns."""
 
     state: State = State.UNSENT
     amount: str = "0"
@@ -27,7 +27,6 @@ class TransferRow(NamedTuple):
     receipt: str | None = None
     detail: str | None = None
     """The text of the last refusal, error, hold or difference."""
-    generation: int = 0
     currency: str | None = None
     payment: int = 1
     """The number of the present payment. It grows with each return."""

@@ -6,7 +6,7 @@ import leasehold.internal.text.Reason;
 
 /** The base class. Thrown itself for a missing topic, a missing ACL, an interrupt or a closed client. */
 public class LeaseException extends RuntimeException {
-    /** This is the value that release 0.7.0 computes, so that its serialized exceptions still load. */
+    /** This is the latest release's value, so that its serialized exceptions load. */
     private static final long serialVersionUID = -6821696299215146825L;
 
     private @Nullable String finding;

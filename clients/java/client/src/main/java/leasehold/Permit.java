@@ -13,8 +13,7 @@ import leasehold.internal.jdbc.Gate;
  * What another process needs to write through the gate for a lease. It holds no secret and needs no client. The holder
  * does not see its transactions: wait for their commits before the lease finishes.
  *
- * @param hasPin whether its calls also verify the run in the database's guard. Null, as in stored permits of 0.3.0,
- *     means false
+ * @param hasPin whether its calls also verify the run in the database's guard. Null means false
  */
 public record Permit(String kind, String name, long fence, UUID claimId, long generation, Boolean hasPin)
         implements Serializable {

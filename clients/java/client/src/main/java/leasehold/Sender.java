@@ -196,9 +196,6 @@ public final class Sender implements Handler<Item, Exception> {
         if (outcome.state() != TransferState.FAILED) {
             failure.put("code", outcome.state().text());
         }
-        if (outcome.payment() > 1) {
-            failure.put("payment", outcome.payment());
-        }
         item.verdict = new Item.Verdict("fail", failure);
     }
 }

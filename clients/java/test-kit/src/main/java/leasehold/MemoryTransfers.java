@@ -104,12 +104,12 @@ final class MemoryTransfers extends TransferTables {
     public synchronized StoredTransfer read(Connection connection, String run, String seal, String payee) {
         String due = copiesOf(run).getOrDefault(seal, new TreeMap<>()).get(payee);
         boolean hasNotices = notices.containsKey(run + "/" + payee);
-        return new StoredTransfer(due, recordsOf(run).get(payee), hasNotices, false);
+        return new StoredTransfer(due, recordsOf(run).get(payee), hasNotices);
     }
 
     @Override
     public synchronized boolean write(Connection connection, String run, String payee, TransferRow last,
-            TransferRow row, boolean hasOldSchema) {
+            TransferRow row) {
         boolean isCurrent = Objects.equals(last, recordsOf(run).get(payee));
         if (isCurrent) {
             put(recordsOf(run), payee, row);

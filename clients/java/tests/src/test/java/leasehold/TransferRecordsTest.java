@@ -106,18 +106,15 @@ class TransferRecordsTest extends TransferFixture {
     }
 
     @Test
-    void theTablesOfAnOldReleaseServePlainTransfersOnly() {
+    void theTableOfAnOldReleaseIsRefusedAndNothingIsSent() {
         release("ann 70");
         payroll.query("ALTER TABLE leasehold_transfer DROP COLUMN currency, payment, keyed_at, verdict, noticed");
-        payroll.query("DROP TABLE leasehold_return");
-        assertContains("keysLast needs the newer columns", attempt(paying("r-1").keysLast(Duration.ofDays(1))));
-        assertEquals("ann=70", payroll.send());
-        assertFinding("record_outdated", "a return", () -> payroll.notice(ANN, "r-1", null));
-        assertFinding("record_outdated", "a return", () -> payroll.notice(null, "r-1", null));
+        assertContains("[record_outdated]", attempt(throwing(new IOException("the bank was called"))));
+        assertEquals(List.of(), payroll.query("SELECT state FROM leasehold_transfer"));
+        assertFinding("record_outdated", "leasectl apply", () -> payroll.notice(ANN, "r-1", null));
+        assertFinding("record_outdated", "leasectl apply", () -> payroll.notice(null, "r-1", null));
         payroll.startOver();
-        assertFinding("record_outdated", "a seal's currency", () -> release("ann 70", "per", "currency"));
-        assertEquals(List.of(),
-                payroll.query("SELECT 1 FROM information_schema.tables WHERE table_name = 'LEASEHOLD_RETURN'"));
+        assertFinding("record_outdated", "leasectl apply", () -> release("ann 70"));
     }
 
     @Test

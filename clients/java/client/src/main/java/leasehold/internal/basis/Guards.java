@@ -30,12 +30,18 @@ public record Guards(Database database, Set<String> types, Map<String, List<Stri
         Dialect dialect, Object server, String address) {
     private static final Set<String> NO_SUCH_TABLE = Set.of("42P01", "3F000", "42S02");
     private static final int MYSQL_NO_SUCH_DATABASE = 1049;
+    private static final int NAME_COLUMN = 3;
     private static final int MYSQL_DENIED = 1142; // also for a missing view, if the login has privileges on single ones
+
+    /** The view of the types lacks the guards' names. Such a guard must not pass for none. */
+    private static final class OutdatedGuardException extends RuntimeException {}
 
     /** Null if none of the resources is guarded there, and no table is fenced. */
     public static Guards find(Database database, Collection<String> resources) {
         try (Borrowed borrowed = database.borrow(true)) {
             return find(database, borrowed.connection, resources);
+        } catch (OutdatedGuardException outdated) {
+            throw Messages.RECORD_OUTDATED.reason("lease_guard").toException();
         } catch (SQLException | RuntimeException error) {
             String message = "cannot read lease_guard in the application's database: " + error.getMessage();
             if (error instanceof SQLException sql && "42501".equals(sql.getSQLState())) {
@@ -56,6 +62,8 @@ public record Guards(Database database, Set<String> types, Map<String, List<Stri
         try (Borrowed borrowed = database.borrow(true)) {
             Guards guards = existIn(borrowed.connection) ? find(database, borrowed.connection, resources) : null;
             return guards == null || guards.types.isEmpty() ? null : guards;
+        } catch (OutdatedGuardException outdated) {
+            throw Messages.RECORD_OUTDATED.reason("lease_guard").toException();
         } catch (SQLException | RuntimeException error) {
             Link.LOG.warn("could not look for guards in the application's DataSource: {}", error.getMessage());
             return null;
@@ -96,8 +104,11 @@ public record Guards(Database database, Set<String> types, Map<String, List<Stri
         Map<String, Boolean> needsPin = new HashMap<>();
         Map<String, String> names = new HashMap<>();
         for (List<String> row : resources.isEmpty() ? List.<List<String>>of() : read(connection, "types")) {
+            if (row.size() <= NAME_COLUMN) {
+                throw new OutdatedGuardException();
+            }
             needsPin.put(row.get(1), row.get(0) != null);
-            names.put(row.get(1), row.get(row.size() > 3 ? 3 : 1)); // release 0.3.0 has no column for the name
+            names.put(row.get(1), row.get(NAME_COLUMN));
         }
         Map<String, List<String>> pinned = new TreeMap<>();
         Set<String> types = new TreeSet<>();

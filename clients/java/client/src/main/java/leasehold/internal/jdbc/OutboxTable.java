@@ -32,8 +32,7 @@ public class OutboxTable {
     private static final String KEYS = "ARRAY(SELECT json_array_elements_text(?::text::json))";
     private static final String REFERENCE_ALL =
             "SELECT lease_outbox.reference(?, k) FROM unnest(" + KEYS + ") WITH ORDINALITY t (k, n) ORDER BY n";
-    private static final String CAN_CONFIRM = "SELECT 1 WHERE lease_outbox.version() >= 3 "
-            + "AND current_setting('transaction_isolation') = 'read committed' "
+    private static final String CAN_CONFIRM = "SELECT 1 WHERE current_setting('transaction_isolation') = 'read committed' "
             + "AND NOT EXISTS (SELECT FROM lease_outbox.item WHERE kind = ? AND name = ANY (" + KEYS + "))";
 
     /**
@@ -84,7 +83,7 @@ public class OutboxTable {
             throws SQLException {
         String text = payload == null ? null : payload.toString();
         double seconds = delay.toMillis() / 1000.0;
-        if (keys.size() == 1) { // which version 1 of the outbox can do too
+        if (keys.size() == 1) {
             call(connection, "enqueue", kind, keys.get(0), text, seconds);
             return;
         }
@@ -131,10 +130,11 @@ public class OutboxTable {
                 verdicts.addAll(firsts(connection, REFERENCE_ALL, kind, json(part)));
                 continue;
             }
-            Map<String, String> all = callIfPresent(connection, "reference_all", kind, part);
-            for (String key : part) {
-                verdicts.add(all != null ? all.get(key) : call(connection, "reference", kind, key).get(0));
+            Map<String, String> byKey = new HashMap<>();
+            for (List<String> row : rows(connection, "CALL leasehold_reference_all(?, ?)", kind, json(part))) {
+                byKey.put(row.get(0), row.get(1));
             }
+            part.forEach(key -> verdicts.add(byKey.get(key)));
         }
         return verdicts;
     }
@@ -144,7 +144,7 @@ public class OutboxTable {
         for (List<String> part : parts(keys)) {
             if (Dialect.of(connection) == Dialect.POSTGRESQL
                     ? firsts(connection, CAN_CONFIRM, kind, json(part)).isEmpty()
-                    : !Map.of().equals(callIfPresent(connection, "queued", kind, part))) {
+                    : !call(connection, "queued", kind, part).isEmpty()) {
                 return false;
             }
         }
@@ -264,16 +264,10 @@ public class OutboxTable {
         return call(connection, "begin_work", kind, keys);
     }
 
-    /** {@link #lockSent} for one key. On MySQL, a call that fails leaves the transaction as it was. */
+    /** {@link #lockSent} for one key. */
     public boolean lockOne(Connection connection, String kind, String key) throws SQLException {
-        try {
-            if (Dialect.of(connection) == Dialect.MYSQL) {
-                return !Dialect.call(connection, "leasehold_lock_one", kind, key).isEmpty();
-            }
-        } catch (SQLException error) { // an outbox of release 0.6.0 lacks it
-            if (error.getErrorCode() != MYSQL_NO_SUCH_ROUTINE && !Dialect.isDenied(error)) {
-                throw error;
-            }
+        if (Dialect.of(connection) == Dialect.MYSQL) {
+            return !call(connection, "lock_one", kind, key).isEmpty();
         }
         return !lockSent(connection, kind, List.of(key)).isEmpty();
     }
@@ -303,28 +297,6 @@ public class OutboxTable {
         return Wire.JSON.valueToTree(keys).toString();
     }
 
-    /**
-     * A procedure of version 3, on MySQL, where a failed call leaves the transaction as it was. Maps the first column
-     * to the last. Null if there is no such procedure.
-     */
-    private static Map<String, String> callIfPresent(Connection connection, String routine, String kind,
-            List<String> keys) throws SQLException {
-        if (Dialect.of(connection) != Dialect.MYSQL) {
-            return null;
-        }
-        try {
-            Map<String, String> found = new HashMap<>();
-            Dialect.call(connection, "leasehold_" + routine, kind, json(keys))
-                    .forEach(row -> found.put(row.get(0), row.get(row.size() - 1)));
-            return found;
-        } catch (SQLException error) {
-            if (error.getErrorCode() != MYSQL_NO_SUCH_ROUTINE) {
-                throw error;
-            }
-            return null;
-        }
-    }
-
     /** {@code keys} is a key or a list. Returns the first column. */
     private static List<String> call(Connection connection, String routine, String kind, Object keys, Object... more)
             throws SQLException {
@@ -340,10 +312,14 @@ public class OutboxTable {
     }
 
     private static List<String> firsts(Connection connection, String sql, Object... arguments) throws SQLException {
+        List<String> firsts = new ArrayList<>();
+        rows(connection, sql, arguments).forEach(row -> firsts.add(row.get(0)));
+        return firsts;
+    }
+
+    private static List<List<String>> rows(Connection connection, String sql, Object... arguments) throws SQLException {
         try {
-            List<String> firsts = new ArrayList<>();
-            Dialect.query(connection, sql, arguments).forEach(row -> firsts.add(row.get(0)));
-            return firsts;
+            return Dialect.query(connection, sql, arguments);
         } catch (SQLException error) {
             if (Arrays.asList("3F000", "42883", "42P01").contains(error.getSQLState())
                     || error.getErrorCode() == MYSQL_NO_SUCH_ROUTINE) {

@@ -186,7 +186,7 @@ public final class HoldRechecks {
         }
         String detail = Wire.reason(reason, TransferTables.DETAIL_CHARACTERS);
         TransferRow asked = row.withFailures(row.failures() + 1).withDetail(detail);
-        tables.write(connection, period.run(), key, row, asked, stored.hasOldSchema()); // A faster attempt wins.
+        tables.write(connection, period.run(), key, row, asked); // A faster attempt wins.
         return asked.failures();
     }
 

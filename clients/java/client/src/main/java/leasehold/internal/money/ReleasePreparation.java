@@ -31,6 +31,7 @@ public final class ReleasePreparation {
     public void run(EarlyFailureReporter failures) {
         requireOutbox(failures);
         createTables();
+        store.transactUnleased(release.tables()::requireCurrentTable);
         store.readOrCreate();
     }
 
@@ -60,10 +61,7 @@ public final class ReleasePreparation {
                 continue; // The test kit needs no tables.
             }
             try {
-                boolean wasMissing = store.createTable(name, definitions.get(name));
-                if (!wasMissing && !name.equals(DUE_TABLE)) {
-                    break; // Only leasectl apply adds to the tables of an older release.
-                }
+                store.createTable(name, definitions.get(name));
             } catch (LeaseException refusal) {
                 refusals.add(refusal);
             }

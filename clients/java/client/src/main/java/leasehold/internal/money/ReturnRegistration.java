@@ -6,7 +6,6 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import leasehold.LeaseException;
 import leasehold.Outbox;
 import leasehold.internal.link.Wire;
 import leasehold.internal.text.Messages;
@@ -45,9 +44,6 @@ public record ReturnRegistration(Connection connection, Outbox outbox, TransferT
         if (seal != null) {
             for (var reading : TransferNames.readingsOf(name.key()).entrySet()) {
                 StoredTransfer stored = tables.read(connection, name.run(), seal, reading.getKey());
-                if (stored.hasOldSchema()) {
-                    throw oldSchemaError();
-                }
                 if (stored.row() != null) {
                     return new NamedPayment(name.run(), reading.getKey(), reading.getValue(), seal, stored);
                 }
@@ -80,9 +76,7 @@ public record ReturnRegistration(Connection connection, Outbox outbox, TransferT
     }
 
     private String findReference(String givenReference, String bankId) throws SQLException {
-        if (tables.hasOldSchema(connection)) {
-            throw oldSchemaError();
-        }
+        tables.requireCurrentTable(connection);
         String receipt = Wire.reason(bankId, TransferTables.RECEIPT_CHARACTERS);
         Map<String, Integer> payments = tables.findPayments(connection, receipt);
         if (payments.isEmpty()) {
@@ -94,10 +88,6 @@ public record ReturnRegistration(Connection connection, Outbox outbox, TransferT
         }
         Map.Entry<String, Integer> only = payments.entrySet().iterator().next();
         return TransferNames.referenceOf(only.getKey(), only.getValue());
-    }
-
-    private static LeaseException oldSchemaError() {
-        return Messages.RECORD_OUTDATED.reason("a return").toException();
     }
 
     private static String shorten(String reason) {

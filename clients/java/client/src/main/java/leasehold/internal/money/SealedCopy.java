@@ -27,9 +27,6 @@ record SealedCopy(Connection connection, TransferTables tables, JobStore sealedP
     /** Makes the copy unless it exists, and removes those of earlier seals. It adds a seal that it has compared. */
     void create(Set<String> comparedSeals) throws SQLException {
         List<String> copiedSeals = tables.readSeals(connection, run());
-        if (plan.hasCurrency() && tables.hasOldSchema(connection)) {
-            throw Messages.RECORD_OUTDATED.reason("a seal's currency").toException();
-        }
         if (!copiedSeals.contains(plan.seal())) {
             SealedRows rows = requireSendableRows();
             requireSameSeal(rows, tables.copy(connection, run(), plan.seal(), rows.amounts()));

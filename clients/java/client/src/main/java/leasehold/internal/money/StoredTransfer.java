@@ -10,9 +10,8 @@ import leasehold.internal.money.TransferState.Bank;
  * @param due the released amount, or null if the seal has not been released
  * @param row the transfer's record, or null if it has none
  * @param hasNotices whether leasehold_return has a row for it
- * @param hasOldSchema whether leasehold_transfer has only the columns of release 0.6.0
  */
-public record StoredTransfer(String due, TransferRow row, boolean hasNotices, boolean hasOldSchema) {
+public record StoredTransfer(String due, TransferRow row, boolean hasNotices) {
     boolean isAnythingDue() {
         return due != null && !TransferNames.isZero(due);
     }

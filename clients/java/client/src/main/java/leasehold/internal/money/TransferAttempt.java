@@ -63,7 +63,6 @@ public final class TransferAttempt {
     private final String key;
     /** The record as the database has it, or null if there is none. */
     private TransferRow stored;
-    private boolean hasOldSchema;
     private String seal;
     private ReleaseNote releaseNote;
     private TransferDecision decision;
@@ -107,7 +106,7 @@ public final class TransferAttempt {
     private TransferOutcome end() {
         TransferRow row = Objects.requireNonNullElse(step.row(), TransferRow.NONE);
         ObjectNode report = null;
-        if (item.payload().has("transfer") && step.end() != TransferState.FAILED) {
+        if (step.end() != TransferState.FAILED) {
             report = Objects.requireNonNullElse(stored, TransferRow.NONE).toReport();
             report.put("difference", step.difference());
         }
@@ -122,7 +121,7 @@ public final class TransferAttempt {
             reason = Messages.TRANSFER_STOPPED.of();
         }
         boolean isDue = step.row() != null;
-        return new TransferOutcome(step.end(), reason, delayS, row.payment(), isDue, report);
+        return new TransferOutcome(step.end(), reason, delayS, isDue, report);
     }
 
     /** Takes the record over. {@code hold} is asked in the same transaction, so a held transfer is never begun. */
@@ -130,7 +129,7 @@ public final class TransferAttempt {
         try {
             sealedPeriod.transact(item, transaction -> {
                 TransferRow row = read(transaction.connection());
-                step = decision.begin(row.takenOverBy(item.fence(), item.generation()));
+                step = decision.begin(row.takenOverBy(item.fence()));
                 if (step.call() == Call.HOLD) {
                     step = hold(transaction.connection());
                 }
@@ -151,13 +150,9 @@ public final class TransferAttempt {
         Plan plan = readPeriod(connection);
         StoredTransfer transfer = tables.read(connection, sealedPeriod.run(), seal, key);
         stored = transfer.row();
-        hasOldSchema = transfer.hasOldSchema();
         TransferRow row = Objects.requireNonNullElse(stored, TransferRow.NONE);
         if (row.fence() > item.fence()) {
             throw new LeaseLostException(item + " has a successor", null);
-        }
-        if (hasOldSchema && options.keysLastS > 0) {
-            throw Messages.RECORD_OUTDATED.reason("keysLast").toException();
         }
         if (options.payee != null && (row.state() != TransferState.SENT || transfer.hasNotices())) {
             requirePayee(plan.payeeColumn());
@@ -392,7 +387,7 @@ public final class TransferAttempt {
     }
 
     private void write(Connection connection, TransferRow next) throws SQLException {
-        if (!tables.write(connection, sealedPeriod.run(), key, stored, next, hasOldSchema)) {
+        if (!tables.write(connection, sealedPeriod.run(), key, stored, next)) {
             if (failedCall != null) { // A hook or a lost reply can fail a transaction after its commit.
                 throw new LeaseException(failedCall + ", perhaps in a hook after its commit; the next attempt goes on");
             }

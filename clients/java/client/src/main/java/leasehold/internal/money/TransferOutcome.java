@@ -10,13 +10,12 @@ import com.fasterxml.jackson.databind.JsonNode;
  * @param isDue false if a transfer counts as sent only because nothing was due
  * @param report the coordinator's copy of the record, or null
  */
-public record TransferOutcome(TransferState state, String reason, long delayS, int payment, boolean isDue,
-        JsonNode report) {
+public record TransferOutcome(TransferState state, String reason, long delayS, boolean isDue, JsonNode report) {
     static TransferOutcome failed(String reason) {
-        return new TransferOutcome(TransferState.FAILED, reason, 0, 1, true, null);
+        return new TransferOutcome(TransferState.FAILED, reason, 0, true, null);
     }
 
     static TransferOutcome putOff(String reason, long delayS) {
-        return new TransferOutcome(TransferState.WAITING, reason, delayS, 1, true, null);
+        return new TransferOutcome(TransferState.WAITING, reason, delayS, true, null);
     }
 }

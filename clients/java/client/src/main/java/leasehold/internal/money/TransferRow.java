@@ -6,8 +6,7 @@ import leasehold.internal.link.Wire;
 import leasehold.internal.money.TransferState.Verdict;
 
 /**
- * A transfer's row in leasehold_transfer, which docs/reference/transfer-record.md describes. Release 0.6.0 had the
- * columns up to {@code generation}.
+ * A transfer's row in leasehold_transfer, which docs/reference/transfer-record.md describes.
  *
  * @param fence the fence of the attempt that last wrote the row, or 0 if only leasectl has
  * @param keyNumber which of the payment's idempotency keys is in use, from 0
@@ -18,31 +17,31 @@ import leasehold.internal.money.TransferState.Verdict;
  * @param verdict what an operator has decided about the payment, or null
  */
 public record TransferRow(TransferState state, String amount, long fence, int keyNumber, int sends, int failures,
-        String receipt, String detail, long generation, String currency, int payment, Long keyedAt,
+        String receipt, String detail, String currency, int payment, Long keyedAt,
         Verdict verdict) {
     static final int NOTICE_ID_CHARACTERS = 200;
     /** This row stands for a transfer that has no record yet. */
     static final TransferRow NONE =
-            new TransferRow(TransferState.UNSENT, "0", 0, 0, 0, 0, null, null, 0, null, 1, null, null);
+            new TransferRow(TransferState.UNSENT, "0", 0, 0, 0, 0, null, null, null, 1, null, null);
 
     TransferRow withState(TransferState newState) {
-        return new TransferRow(newState, amount, fence, keyNumber, sends, failures, receipt, detail, generation,
+        return new TransferRow(newState, amount, fence, keyNumber, sends, failures, receipt, detail,
                 currency, payment, keyedAt, verdict);
     }
 
     TransferRow withDetail(String newDetail) {
-        return new TransferRow(state, amount, fence, keyNumber, sends, failures, receipt, newDetail, generation,
+        return new TransferRow(state, amount, fence, keyNumber, sends, failures, receipt, newDetail,
                 currency, payment, keyedAt, verdict);
     }
 
-    /** Returns the row as the attempt with this fence and generation writes it. */
-    TransferRow takenOverBy(long newFence, long newGeneration) {
-        return new TransferRow(state, amount, newFence, keyNumber, sends, failures, receipt, detail, newGeneration,
+    /** Returns the row as the attempt with this fence writes it. */
+    TransferRow takenOverBy(long newFence) {
+        return new TransferRow(state, amount, newFence, keyNumber, sends, failures, receipt, detail,
                 currency, payment, keyedAt, verdict);
     }
 
     TransferRow withAmount(String newAmount, String newCurrency) {
-        return new TransferRow(state, newAmount, fence, keyNumber, sends, failures, receipt, detail, generation,
+        return new TransferRow(state, newAmount, fence, keyNumber, sends, failures, receipt, detail,
                 newCurrency, payment, keyedAt, verdict);
     }
 
@@ -51,7 +50,7 @@ public record TransferRow(TransferState state, String amount, long fence, int ke
     }
 
     TransferRow withReceipt(String newReceipt) {
-        return new TransferRow(state, amount, fence, keyNumber, sends, failures, newReceipt, detail, generation,
+        return new TransferRow(state, amount, fence, keyNumber, sends, failures, newReceipt, detail,
                 currency, payment, keyedAt, verdict);
     }
 
@@ -73,7 +72,7 @@ public record TransferRow(TransferState state, String amount, long fence, int ke
     }
 
     private TransferRow withCounters(int newKeyNumber, int newSends, int newFailures) {
-        return new TransferRow(state, amount, fence, newKeyNumber, newSends, newFailures, receipt, detail, generation,
+        return new TransferRow(state, amount, fence, newKeyNumber, newSends, newFailures, receipt, detail,
                 currency, payment, keyedAt, verdict);
     }
 
@@ -82,17 +81,17 @@ public record TransferRow(TransferState state, String amount, long fence, int ke
         Verdict firstVerdict = firstState == TransferState.CONFIRMED ? Verdict.PAID_ELSEWHERE : null;
         return NONE.withState(firstState)
                 .withAmount(amount, currency)
-                .takenOverBy(fence, generation)
+                .takenOverBy(fence)
                 .withPayment(payment + 1, firstVerdict);
     }
 
     private TransferRow withPayment(int newPayment, Verdict newVerdict) {
-        return new TransferRow(state, amount, fence, keyNumber, sends, failures, receipt, detail, generation, currency,
+        return new TransferRow(state, amount, fence, keyNumber, sends, failures, receipt, detail, currency,
                 newPayment, keyedAt, newVerdict);
     }
 
     TransferRow withKeyedAt(Long newKeyedAt) {
-        return new TransferRow(state, amount, fence, keyNumber, sends, failures, receipt, detail, generation, currency,
+        return new TransferRow(state, amount, fence, keyNumber, sends, failures, receipt, detail, currency,
                 payment, newKeyedAt, verdict);
     }
 

@@ -22,6 +22,7 @@ import leasehold.internal.job.seal.SealFaults;
 import leasehold.internal.job.store.JobTable;
 import leasehold.internal.link.Wire;
 import leasehold.internal.money.TransferState.Verdict;
+import leasehold.internal.text.Messages;
 
 /**
  * The statements on the tables of transfers, which transfer-record.md describes. A run is that of the sealed job's
@@ -34,7 +35,7 @@ public class TransferTables {
     static final int RECEIPT_CHARACTERS = 500;
     static final int DETAIL_CHARACTERS = 1000;
     private static final List<String> FIELDS = List.of("state", "amount", "fence", "key_number", "sends", "failures",
-            "receipt", "detail", "generation", "currency", "payment", "keyed_at", "verdict");
+            "receipt", "detail", "currency", "payment", "keyed_at", "verdict");
     private static final String OF_COPY = " FROM leasehold_due WHERE run = ? AND seal = ?";
     private static final String READ = "SELECT t.*, (SELECT amount" + OF_COPY + " AND payee = ?) AS due "
             + "FROM (SELECT 1 AS one) one LEFT JOIN leasehold_transfer t ON t.run = ? AND t.payee = ?";
@@ -128,12 +129,12 @@ public class TransferTables {
                 + ") LIMIT 1", run) != null;
     }
 
-    /** Tells whether leasehold_transfer has only the columns of release 0.6.0. */
-    boolean hasOldSchema(Connection connection) throws SQLException {
-        return read(connection, "", "", "").hasOldSchema();
+    /** Throws if leasehold_transfer is from an older release. Reading any transfer shows that. */
+    void requireCurrentTable(Connection connection) throws SQLException {
+        read(connection, "", "", "");
     }
 
-    /** The columns are read by name, because an older table has fewer. The query has a row even without a record. */
+    /** The query has a row even without a record, and its columns show whether the table is from an older release. */
     public StoredTransfer read(Connection connection, String run, String seal, String payee) throws SQLException {
         Map<String, String> values = Interceptor.exempt(() -> {
             try (PreparedStatement query = connection.prepareStatement(READ)) {
@@ -141,10 +142,12 @@ public class TransferTables {
                 return firstRowByName(query.executeQuery());
             }
         });
+        if (!values.containsKey("noticed")) {
+            throw Messages.RECORD_OUTDATED.reason("leasehold_transfer").toException();
+        }
         TransferRow row = values.get("state") == null ? null : rowOf(values);
         boolean hasNotices = "1".equals(values.get("noticed"));
-        boolean hasOldSchema = !values.containsKey("noticed");
-        return new StoredTransfer(values.get("due"), row, hasNotices, hasOldSchema);
+        return new StoredTransfer(values.get("due"), row, hasNotices);
     }
 
     /** Returns the database's time in epoch seconds, so that all hosts use one clock. */
@@ -161,20 +164,19 @@ public class TransferTables {
      * Writes the record, and returns false unless it was still {@code last}. If that is null, the row is inserted,
      * which throws if another attempt was faster.
      */
-    public boolean write(Connection connection, String run, String payee, TransferRow last, TransferRow row,
-            boolean hasOldSchema) throws SQLException {
+    public boolean write(Connection connection, String run, String payee, TransferRow last, TransferRow row)
+            throws SQLException {
         if (row.equals(last)) {
             return true;
         }
-        List<String> columns = hasOldSchema ? FIELDS.subList(0, FIELDS.indexOf("currency")) : FIELDS;
-        List<Object> values = new ArrayList<>(valuesOf(row).subList(0, columns.size()));
+        List<Object> values = new ArrayList<>(valuesOf(row));
         Collections.addAll(values, run, payee);
         String sql;
         if (last == null) {
-            sql = "INSERT INTO leasehold_transfer (" + String.join(", ", columns) + ", run, payee) VALUES (?, ?"
-                    + ", ?".repeat(columns.size()) + ")";
+            sql = "INSERT INTO leasehold_transfer (" + String.join(", ", FIELDS) + ", run, payee) VALUES (?, ?"
+                    + ", ?".repeat(FIELDS.size()) + ")";
         } else {
-            sql = "UPDATE leasehold_transfer SET " + String.join(" = ?, ", columns)
+            sql = "UPDATE leasehold_transfer SET " + String.join(" = ?, ", FIELDS)
                     + " = ? WHERE run = ? AND payee = ? AND fence = ? AND state = ?";
             Collections.addAll(values, last.fence(), last.state().text());
         }
@@ -235,7 +237,7 @@ public class TransferTables {
     /** Returns the values in the order of {@link #FIELDS}. */
     private static List<Object> valuesOf(TransferRow row) {
         return Arrays.asList(row.state().text(), row.amount(), row.fence(), row.keyNumber(), row.sends(),
-                row.failures(), row.receipt(), row.detail(), row.generation(), row.currency(), row.payment(),
+                row.failures(), row.receipt(), row.detail(), row.currency(), row.payment(),
                 row.keyedAt(), row.verdictText());
     }
 
@@ -251,9 +253,8 @@ public class TransferTables {
                 Integer.parseInt(values.get("failures")),
                 values.get("receipt"),
                 values.get("detail"),
-                Long.parseLong(values.get("generation")),
                 values.get("currency"),
-                Integer.parseInt(values.getOrDefault("payment", "1")),
+                Integer.parseInt(values.get("payment")),
                 keyedAt == null ? null : Long.valueOf(keyedAt),
                 verdict == null ? null : Verdict.valueOf(verdict.toUpperCase(Locale.ROOT)));
     }

@@ -68,7 +68,7 @@ public interface Messages {
     Message FIRST_UNKNOWN = new Message("no_calendar", "the release {0} has run with a calendar of its own, whose first period is not recorded. Pass that period as first, so that no earlier one is paid again");
     Message NOT_FROM_OUTBOX = new Message("not_from_outbox", "not deleted: the outbox in the worker's database has not sent this key. It was withdrawn, or it comes from a copy of the database, from another application or from before a restore");
     Message TRANSFER_NOT_FROM_OUTBOX = new Message("not_from_outbox", "not sent: the outbox in the worker's database has not sent this transfer. It was withdrawn, or it comes from a copy of the database, from another application or from before a restore");
-    Message RECORD_OUTDATED = new Message("record_outdated", "{0} needs the newer columns of leasehold_transfer: run 'leasectl apply' as the table's owner");
+    Message RECORD_OUTDATED = new Message("record_outdated", "{0} is from an older release: run 'leasectl apply' as its owner");
     Message AMOUNT_NEGATIVE = new Message("amount_negative", "its amount is negative, so nothing was sent");
     Message PAYEE_CHANGED = new Message("payee_changed", "not sent: {0} was sealed or first sent with the payee {1}, and the Sender expects {2}");
     Message NO_OUTBOX = new Message("no_outbox", "this database has no outbox, or one of an earlier release: run 'leasectl apply' or 'leasectl outbox install', or the migration that installs it");
