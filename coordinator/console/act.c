@@ -210,6 +210,9 @@ static void answer_outcome(const struct act *act, struct http_reply *reply, cons
             reply->status = refusals[i].status;
             message = refusals[i].message;
         }
+    const char *reason = values[rows_column(rows->report, "reason")];
+    if (is_refused && reason != NULL && strcmp(reason, "unseen") == 0)
+        message = "Nothing was dismissed: there is a change, a doubt or a difference that `seen` does not name. Reload the page, and read it.";
     buf_append_byte(&reply->body, '{');
     if (is_refused)
         buf_appendf(&reply->body, "\"error\":\"%s\",\"message\":\"%s\",", event, message);

@@ -85,8 +85,11 @@ static void append_lease_buttons(struct buf *page, const struct report *report, 
     buf_append_text(page, "<p class=\"actions\">");
     if (!is_bundle && strcmp(condition, "finished") != 0 && strcmp(condition, "unfenced") != 0)
         append_button(page, has_ended ? "retry" : "cancel", has_ended ? "Retry" : "Cancel", kind);
-    if (controls_applies_to(LEASE_COMMAND_DISMISS, condition) && values[rows_column(report, "dismissed_at")] == NULL)
-        append_button(page, "dismiss", "Dismiss", kind);
+    if (controls_applies_to(LEASE_COMMAND_DISMISS, condition) && values[rows_column(report, "dismissed_at")] == NULL) {
+        begin_button(page, "dismiss", kind);
+        append_data(page, "seen", values[rows_column(report, "seen")]);
+        buf_append_text(page, ">Dismiss…</button>");
+    }
     append_button(page, "payload", "Show payload", kind);
     buf_append_text(page, "</p>");
 }
@@ -126,6 +129,10 @@ static void append_job_button(struct buf *page, const char *action, const char *
                               const char *const *values) {
     begin_button(page, action, values[rows_column(report, "kind")]);
     append_data(page, "lease", values[rows_column(report, "lease")]);
+    if (strcmp(action, "dismiss") == 0) {
+        append_data(page, "finding", values[rows_column(report, "finding")]);
+        append_data(page, "seen", values[rows_column(report, "seen")]);
+    }
     buf_appendf(page, ">%s…</button>", label);
 }
 

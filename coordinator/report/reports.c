@@ -58,6 +58,7 @@ static const struct output_column lease_columns[] = {
     {"generation", "generation", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"bundle", "bundle", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"dismissed_at", "dismissed", OUTPUT_TIME, OUTPUT_EVERYWHERE},
+    {"seen", "seen", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
     {"rerun", "runs again", OUTPUT_VALUE, OUTPUT_EVERYWHERE},
     {"basis", "basis", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"error_summary", "errors", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
@@ -412,6 +413,8 @@ static const struct output_column jobs_columns[] = {
     {"code", "CODE", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
     {"refusal", "REFUSED", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"unfinished_since", "UNFINISHED", OUTPUT_TIME, OUTPUT_EVERYWHERE},
+    {"finding", "FINDING", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"seen", "SEEN", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
     {"choices", "WHAT TO DO", OUTPUT_CHOICES, OUTPUT_EVERYWHERE},
 };
 

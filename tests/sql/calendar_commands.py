@@ -25,5 +25,11 @@ def period(name=OLD, **fields):
     return start(name, job="pay", afresh=True, **fields)
 
 
+def dismissal(lane, name=OLD, code=None):
+    """That of an operator who has just read `stuck`."""
+    seen = lane.value("SELECT lease.seen_token('settlement', %s, %s)", (name, code))
+    return act("dismiss", name, code=code, seen=seen)
+
+
 def act(word, name=OLD, **fields):
     return command("settlement", word, name, holder="ann", why="known", **fields)

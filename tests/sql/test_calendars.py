@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from calendar_commands import LAST, MIDDLE, OLD, act, month, period, report
+from calendar_commands import LAST, MIDDLE, OLD, act, dismissal, month, period, report
 from rules import command, resolve, start
 
 pytestmark = pytest.mark.default
@@ -135,7 +135,7 @@ def test_late_change__is_listed_until_it_is_dismissed_or_redone(lane, cure):
     lane.decide(report(LAST, month(0), code="changed", why="a sale"), report(f"pay/{month(0)}"))
     assert problems(lane)[LAST].startswith("late_change: it has finished, but a sale")
     if cure == "dismiss":
-        assert lane.outcomes(act("dismiss", LAST)) == "dismissed"
+        assert lane.outcomes(dismissal(lane, LAST)) == "dismissed"
     else:
         start_over(lane, LAST)
         lane.decide(lane.grant_of(period(LAST)).says("finish"))

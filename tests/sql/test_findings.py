@@ -1,10 +1,11 @@
 """Each finding of a period is listed with its own code and choices."""
 
+import itertools
 import json
 
 import pytest
 
-from calendar_commands import LAST, MIDDLE, OLD, act, period, report
+from calendar_commands import LAST, MIDDLE, OLD, act, dismissal, period, report
 from pages import ROOT
 from rules import command, start
 
@@ -54,7 +55,7 @@ def test_dismissed_doubt__still_rules_out_a_redo_that_would_repeat_a_write(lane,
     lane.decide(lane.grant_of(period()).says("finish", payload=json.dumps(result)))
     if not is_sealed:
         lane.decide(report(code="changed", why=cause))
-    assert lane.outcomes(act("dismiss", code="doubts" if is_sealed else doubt)) == "dismissed"
+    assert lane.outcomes(dismissal(lane, code="doubts" if is_sealed else doubt)) == "dismissed"
     lane.decide(report(code="changed", why=LATE))
     assert listed(lane) == {"late_rows": ("late_change", remedy)}
 
@@ -73,19 +74,22 @@ def test_doubt_of_the_earlier_job__rules_out_the_redo_that_a_release_offers(lane
 def advised_dismissal(lane, code):
     choices = lane.value("SELECT choices FROM lease.run_problems WHERE lease = %s AND code = %s", (OLD, code))
     (words,) = [choice["command"].split() for choice in choices if " dismiss " in choice["command"]]
-    return act("dismiss", code=words[words.index("--finding") + 1])
+    options = dict(itertools.pairwise(words))
+    return act("dismiss", code=options["--finding"], seen=options.get("--seen"))
 
 
 @pytest.mark.parametrize(
-    ("report_code", "finding", "outcome"),
-    [("blocked", "finished_in_copy", "out_of_step"), ("changed", "items_skipped", "dismissed")],
+    ("report_code", "finding"),
+    [("blocked", "finished_in_copy"), ("changed", "items_skipped")],
 )
-def test_advised_dismissal__keeps_a_later_finding_listed(lane, report_code, finding, outcome):
+def test_advised_dismissal__keeps_a_later_finding_listed(lane, report_code, finding):
     lane.decide(lane.grant_of(period()).says("finish"))
     lane.decide(report(code=report_code, why=f"a cause [{finding}]"))
-    dismissal = advised_dismissal(lane, finding)
+    outdated = advised_dismissal(lane, finding)
     lane.decide(report(code="changed", why=LATE))
-    assert lane.outcomes(dismissal) == outcome
+    assert lane.outcomes(outdated) == "out_of_step"
+    if report_code == "changed":
+        assert lane.outcomes(advised_dismissal(lane, finding)) == "dismissed"
     assert list(listed(lane)) == ["late_rows"]
     assert lane.outcomes(advised_dismissal(lane, "late_rows")) == "dismissed"
     assert listed(lane) == {}

@@ -65,6 +65,23 @@ def test_repeated_report__keeps_the_token_and_learns_of_the_answer(lane, what):
     assert is_corrected(lane)
 
 
+@pytest.mark.parametrize(("what", "code"), [(None, "late_rows"), ("late_rows", "late_rows"), ("doubts", "step_failed")])
+def test_dismissal_without_a_token__is_refused(lane, what, code):
+    finish(lane, doubts=["a step has failed [step_failed]"])
+    lane.decide(report(code="changed", why=FIRST, again=True))
+    assert dismiss(lane, what, None) == "out_of_step"
+    assert lane.value("SELECT reason FROM lease.journal ORDER BY number DESC LIMIT 1") == "unseen"
+    assert dismiss(lane, what, token(lane, code)) == "dismissed"
+
+
+def test_retire_of_a_period__does_not_answer_its_change(lane):
+    finish(lane)
+    lane.decide(report(code="changed", why=FIRST, again=True))
+    assert lane.outcomes(act("retire")) == "retired"
+    assert answer_to(lane, code="changed", why=FIRST, again=True) == {}
+    assert commands(lane, "late_rows") != []
+
+
 def test_dismissed_rollback__is_no_correction(lane):
     finish(lane)
     lane.decide(report(code="changed", why="version 1 has computed it [older_version]"))

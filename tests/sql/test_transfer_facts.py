@@ -50,6 +50,16 @@ def test_stop_of_a_held_transfer__keeps_the_outbox_from_requesting_it(lane, verb
     assert forward(lane) == "requested"
 
 
+@pytest.mark.parametrize("verb", ["dismiss", "retire", "cancel"])
+def test_difference__is_booked_only_by_a_dismissal_that_has_seen_it(lane, verb):
+    forward(lane)
+    attempt(lane, "fail", {"state": "sent", "amount": "70", "payment": 1}, code="differs")
+    operate(lane, verb)
+    assert lane.query("SELECT code FROM lease.dead_transfers") == [("differs",)]
+    assert operate(lane, "dismiss", seen=lane.value("SELECT lease.seen_token(%s, %s, NULL)", [KIND, NAME])) == "dismissed"
+    assert lane.query("SELECT code FROM lease.dead_transfers") == []
+
+
 def test_retry_of_the_listed_transfers__does_not_end_a_cancel(lane):
     forward(lane)
     attempt(lane, "release")

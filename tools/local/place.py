@@ -67,6 +67,11 @@ class Place:
                                f"{done.stderr.decode()}{done.stdout.decode()}")
         return done.stdout.decode()
 
+    def seen(self, run, what=None):
+        """The option that `stuck` prints now for a dismissal of KIND/NAME. `what` is "doubts" for its doubts."""
+        token = self.database.value("SELECT lease.seen_token(%s, %s, %s)", (*run.split("/", 1), what))
+        return ["--seen", token] if token else []
+
     def ctl_json(self, *words, **settings):
         return json.loads(self.ctl(*words, "-o", "json", **settings))
 

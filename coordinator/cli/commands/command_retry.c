@@ -81,6 +81,9 @@ static enum cli_exit list_matches(struct cli *cli, const struct report_rows *row
 
 static bool count_result(void *context, const struct document *result, struct error *error) {
     struct tally *tally = context;
+    const char *reason = document_text(result, "reason");
+    if (reason != NULL && strcmp(reason, "unseen") == 0)
+        cli_note(tally->cli, "%s was not dismissed. " WORD_UNSEEN_ADVICE, document_text(result, "lease"));
     return tally_add_named(tally, document_text(result, "outcome"), error);
 }
 
@@ -318,7 +321,7 @@ const struct cli_command command_dismiss = {
             OPTIONS,
             {"doubts", 0, NULL, "confirm that a sealed period's amounts are right, so that it can be released"},
             {"finding", 0, "CODE", "dismiss only this finding of a period, and not its others"},
-            {"seen", 0, "TOKEN", "fail if more has changed since 'leasectl stuck' printed this token"},
+            {"seen", 0, "TOKEN", "the token from 'leasectl stuck', which a late change, a doubt or a difference needs"},
             {0}},
     .words_most = 1,
     .run = run_dismiss,

@@ -8,6 +8,7 @@
 #include "coordinator/cli/commands/send.h"
 #include "coordinator/report/text.h"
 #include "coordinator/cli/messages/watch.h"
+#include "coordinator/cli/messages/word.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -261,12 +262,15 @@ static bool is_answer(const struct send *send, const struct document *value) {
                             : is_from(send, value, "origin.topic", "origin.partition", "origin.offset");
 }
 
-static void explain_out_of_step(const struct send *send, const char *state) {
+static void explain_out_of_step(const struct send *send, const struct document *result) {
+    const char *state = document_text(result, "state"), *reason = document_text(result, "reason");
     const char *finding = send->compose.data != NULL ? document_text(send->compose.data, "what") : NULL;
     struct cli *cli = send->cli;
     if (send->compose.data != NULL && document_has(send->compose.data, "seen"))
         cli_note(cli, "nothing was dismissed: it has changed, or was answered, since you read it. Read 'leasectl stuck' again. If you have "
                       "booked corrections for it, book its differences once more, because a redo or another change can outdate them");
+    else if (reason != NULL && strcmp(reason, "unseen") == 0)
+        cli_note(cli, "nothing was dismissed. " WORD_UNSEEN_ADVICE);
     else if (finding != NULL && strcmp(finding, "doubts") != 0)
         cli_note(cli, "nothing was changed: the period is not listed for %s; see 'leasectl stuck'", finding);
     else if (state != NULL && strcmp(state, "held") == 0)
@@ -303,7 +307,7 @@ static bool take_result(struct send *send, const struct watch_record *record) {
     }
     show_record(send, record);
     if (send->is_composed && !explain_transfer(send->cli, document_text(record->value, "reason")) && outcome == LEASE_OUTCOME_OUT_OF_STEP)
-        explain_out_of_step(send, document_text(record->value, "state"));
+        explain_out_of_step(send, record->value);
     if (send->ret_had_holder != NULL)
         *send->ret_had_holder = document_text(record->value, "holder") != NULL;
     send->is_answered = true;

@@ -14,6 +14,9 @@
 /* Rows of a command's table of options; `how` says what the reason is to tell. */
 #define WORD_WHO(how)                                                                                                  \
     {"actor", 0, "NAME", "the operator's name; required"}, {"reason", 0, "TEXT", how "; required"}
+#define WORD_UNSEEN_ADVICE                                                                                             \
+    "A late change, a doubt or a difference must be read first: run 'leasectl stuck', and then the dismiss command "   \
+    "that it prints, with its --seen"
 #define WORD_WAIT {"wait", 'w', "SECONDS", "how long to wait for a result (10)"}
 
 /* Borrowed from the arguments; a usage error unless both are given. */

@@ -12,13 +12,15 @@ const ACTIONS = {
   payload: ["Show payload", "Payload and result are visible only with the console token."],
 };
 
+const DISMISS_SEEN = "The change or difference on this page counts as settled. First do what the page says about it.";
+
 const dialog = document.getElementById("action");
 const form = dialog.querySelector("form");
 const submit = form.querySelector("[type=submit]");
 /** @param {string} name */
 const part = (name) => document.getElementById(`action-${name}`);
 
-/** @type {?{action: string, query: URLSearchParams, isBulk: boolean}} A new object each time the dialog opens. */
+/** @type {?{action: string, query: URLSearchParams, isBulk: boolean, shown: object}} A new object each time the dialog opens. */
 let current = null;
 
 /** @param {"editing" | "sent" | "done"} step @param {string} message @param {string} payload */
@@ -53,11 +55,12 @@ function titleOf({ kind, lease, state, prefix }) {
 }
 
 /** @param {DOMStringMap} button */
-function open({ action, ...subject }) {
+function open({ action, finding, seen, ...subject }) {
   const lease = new URLSearchParams(location.search).get("lease"); // the page's table shortens long names
   const query = new URLSearchParams(lease === null ? subject : { ...subject, lease });
-  current = { action, query, isBulk: query.has("state") };
+  current = { action, query, isBulk: query.has("state"), shown: { what: finding, seen } };
   [submit.textContent, part("effect").textContent] = ACTIONS[action];
+  if (seen) part("effect").textContent = DISMISS_SEEN;
   part("title").textContent = titleOf(subject);
   part("who").hidden = part("who").disabled = action === "payload";
   form.reason.value = "";
@@ -69,9 +72,9 @@ function open({ action, ...subject }) {
 
 /** @returns {Promise<Parameters<typeof show>>} */
 async function send() {
-  const { action, query, isBulk } = current;
+  const { action, query, isBulk, shown } = current;
   const token = form.token.value;
-  const body = JSON.stringify({ actor: form.actor.value, reason: form.reason.value });
+  const body = JSON.stringify({ actor: form.actor.value, reason: form.reason.value, ...shown });
   const response = await fetch(`/api/v1/${action}${isBulk ? "-matching" : ""}?${query}`, {
     headers: { Authorization: `Bearer ${token}` },
     ...(action === "payload" ? {} : { method: "POST", body }),
@@ -83,7 +86,9 @@ async function send() {
   const notice = reply.notice ? ` ${reply.notice}` : "";
   if (isBulk) {
     const outcomes = Object.entries(reply.outcomes).map(([outcome, number]) => `${number} ${outcome}`);
-    return ["done", `Result: ${outcomes.join(", ") || "nothing matched"}.${reply.more ? " More match." : ""}${notice}`];
+    const more = reply.more ? " More match." : "";
+    const left = action === "dismiss" && reply.outcomes.out_of_step ? " Dismiss a difference on its own page." : "";
+    return ["done", `Result: ${outcomes.join(", ") || "nothing matched"}.${more}${left}${notice}`];
   }
   if (action !== "payload") return ["done", `Result: ${reply.answer.event}.${notice}`];
   if (Object.keys(reply[0] ?? {}).length === 0) return ["done", "No payload or result."];

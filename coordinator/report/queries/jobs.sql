@@ -42,6 +42,8 @@ SELECT kind || '/' || lease,
        code,
        refusal,
        to_char(since AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
+       CASE health WHEN 'late_change' THEN nullif(finding, health) END,
+       CASE health WHEN 'late_change' THEN lease.seen_token(kind, lease, NULL) END,
        CASE WHEN waits_for IS NULL THEN a.choices END
   FROM shown AS s
   LEFT JOIN LATERAL (SELECT x.state, x.state = 'free' AND x.claim_id IS NOT NULL AS has_expired FROM lease.leases AS x

@@ -21,6 +21,7 @@ SELECT l.kind || '/' || $2::text,
        l.generation,
        nullif(l.lease, $2::text),
        to_char(l.dismissed_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
+       lease.seen_token(l.kind, l.lease, NULL),
        (SELECT 'true' FROM lease.reruns AS r WHERE r.lease = $2::text AND r.kind = l.kind),
        CASE WHEN k.mode = 'run' AND l.state = 'finished' THEN
          (SELECT t.basis ->> 'basis' FROM lease.timeline AS t

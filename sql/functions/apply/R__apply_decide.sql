@@ -85,7 +85,7 @@ BEGIN
       WHEN v_usual = 'granted'   THEN lease.decide_begin(l, c)
       WHEN v_usual = 'cancelled' THEN lease.decide_cancel(l, c, k, v_at)
       WHEN v_usual = 'retried'   THEN lease.decide_retry(l, c, k, v_at)
-      WHEN c.seen IS NOT NULL AND c.seen IS DISTINCT FROM lease.seen_token(c.kind, c.subject, c.code) THEN lease.refuse_unseen(l, c)
+      WHEN c.command = 'dismiss' AND lease.is_unseen(c) THEN lease.refuse_unseen(l, c)
       WHEN c.code IS NOT NULL AND c.command = 'dismiss'
         THEN CASE c.code WHEN 'doubts' THEN lease.decide_doubts(l, c) ELSE lease.decide_finding(l, c) END
       WHEN c.command IN ('dismiss', 'retire') THEN lease.decide_dismiss(l, c, k, v_usual, v_at)

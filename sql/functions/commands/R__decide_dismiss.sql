@@ -10,7 +10,7 @@ DECLARE
   r lease.result;
 BEGIN
   PERFORM lease.note_answers(c, x.other_causes || x.cause) FROM lease.period_report x
-    WHERE x.lease = l.lease AND x.kind = l.kind AND x.code = 'changed';
+    WHERE x.lease = l.lease AND x.kind = l.kind AND x.code = 'changed' AND c.command = 'dismiss';   -- a retire has read no change
   has_report := lease.forget_refusal(l);
   IF k.mode = 'run' THEN
     DELETE FROM lease.application_fault f WHERE f.subject = l.kind || '/' || l.lease AND f.problem IN ('name_taken', 'name_shared');

@@ -55,7 +55,16 @@ LANGUAGE sql STABLE AS $$
   SELECT a.actor FROM lease.period_answer a WHERE a.lease = c.subject AND a.kind = c.kind AND a.cause_digest = lease.digest_of_cause(c.why)
 $$;
 
--- Refuses a dismissal whose `seen` is outdated, as out_of_step. Its author has booked corrections all the same, which a redo must know.
+-- Whether a dismissal would answer a late change, a doubt or a difference that its `seen` does not name. One with a `cause` comes
+-- from `leasectl outbox`, and answers none of them.
+CREATE OR REPLACE FUNCTION lease.is_unseen(c lease.input) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN c.verdict IS NULL AND c.seen IS DISTINCT FROM lease.seen_token(c.kind, c.subject, c.code);
+END
+$$;
+
+-- Refuses such a dismissal, as out_of_step. Its author may have booked corrections all the same, which a redo must know.
 CREATE OR REPLACE FUNCTION lease.refuse_unseen(l lease.lease, c lease.input) RETURNS lease.decision
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -64,6 +73,7 @@ BEGIN
   IF c.code IS NOT NULL AND lease.asks_for_correction(c.code) THEN
     PERFORM lease.note_answers(c, ARRAY[format('an earlier change [%s]', c.code)]);
   END IF;
+  r.reason := 'unseen';
   r.holder := NULL;
   RETURN (l, r);
 END

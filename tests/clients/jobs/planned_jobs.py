@@ -48,7 +48,9 @@ class Planned(Royalties):
 
     def operate(self, command, *words, period=JUNE, ok=(0,)):
         where = ["--app-database", self.shop.url or self.place.database.uri()]
-        return self.place.ctl(command, f"settlement/{self.name}/{period}", *words, *WHO, *where, ok=ok)
+        run = f"settlement/{self.name}/{period}"
+        seen = self.place.seen(run, "doubts" if "--doubts" in words else None) if command == "dismiss" else []
+        return self.place.ctl(command, run, *words, *seen, *WHO, *where, ok=ok)
 
     def problems(self):
         query = "SELECT split_part(lease, '/', 2), problem || ': ' || advice FROM lease.run_problems"

@@ -79,7 +79,8 @@ class Billing:
             self.execute(f"UPDATE sale SET amount = 2 WHERE id = {sale}")
             self.settle(**options)
             assert "late_change" in self.problems()
-            self.place.ctl("dismiss", f"settlement/{self.name}/{JUNE}", "--actor", "ann", "--reason", "a test")
+            run = f"settlement/{self.name}/{JUNE}"
+            self.place.ctl("dismiss", run, *self.place.seen(run), "--actor", "ann", "--reason", "a test")
         return first, last
 
 

@@ -140,7 +140,7 @@ def test_page__lets_only_an_approver_approve_the_amounts_that_it_has_shown(own_p
         browser.press_enter_on("#approve")
         browser.wait_text("#approval", "Approved by ann")
         assert approvers() == ["ann"] and shop.payments() == [] and f"Not sent yet: 3500 {code}" in shown(browser)
-        operate("dismiss", "--doubts")
+        operate("dismiss", "--doubts", *own_place.seen(f"settlement/royalties/{month}", "doubts"))
         shop.wait_for(lambda: sorted(int(paid["amount"]) for paid in shop.payments()) == [1400, 2100], "both are paid")
         assert f"Not sent yet: 0 {code}" in shown(browser.open(url))
 

@@ -235,7 +235,8 @@ def test_transfer_ls__shows_what_was_paid_before_a_redo(old, install, bank):
     def release():
         assert payer.compute(job, "2026-06", {"seal": ["payee", "amount"]}) == "finished"
         if old.problems("doubted"):  # By default, MariaDB does not say which tables a redo has written.
-            old.ctl("dismiss", f"settlement/{job}/2026-06", "--doubts", *WHO).check(YES)
+            run = f"settlement/{job}/2026-06"
+            old.ctl("dismiss", run, "--doubts", *old.place.seen(run, "doubts"), *WHO).check(YES)
         assert payer.release("send", "2026-06", job, "transfers", "*") == "finished"
 
     job = f"royalties-{secrets.token_hex(3)}"
@@ -349,7 +350,8 @@ def test_removal__waits_for_a_period_that_is_not_approved(old, bank):
     change = ("holder=a", "code=changed", "reason=a sale is late [late_rows]", "--wait")
     old.ctl("send", "settlement.report", "royalties/2026-06", *change).check(YES)
     assert "may be out of date: settlement/royalties/2026-06" in removal().check(NO).err
-    old.ctl("dismiss", "settlement/royalties/2026-06", *WHO).check(YES)
+    run = "settlement/royalties/2026-06"
+    old.ctl("dismiss", run, *old.place.seen(run), *WHO).check(YES)
     old.app.load(removal().check(YES).out)
 
 

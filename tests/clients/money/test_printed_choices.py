@@ -53,7 +53,7 @@ def report(month, finding):
 def test_late_rows_of_a_released_period__offer_a_redo_that_runs_and_names_the_loss(month):
     report(month, "late_rows")
     outdated = month.ctl("dismiss", month.run, "--finding", "finished_in_copy", "--actor", "ann", "--reason", "stopped")
-    assert "not listed for finished_in_copy" in outdated.check(NO).err
+    assert "run 'leasectl stuck', and then the dismiss command that it prints" in outdated.check(NO).err
     (problem,) = month.problems("late_change")
     assert "paid again" in problem["choices"][1]["condition"]
     month.follow(problem, "start-over")
@@ -121,7 +121,7 @@ def edit_before_the_approval(month):
 
 def redo_after_a_correction(month):
     report(month, "late_rows")
-    month.ctl("dismiss", month.run, *WHO).check(YES)
+    month.follow(month.problems("late_change")[0], "dismiss")
     month.ctl("start-over", month.run, "--discard", "--despite", month.release_job, *WHO).check(YES)
     assert month.compute() == "finished"
 

@@ -24,7 +24,9 @@ def pay(site, program, period, rows):
     earn(site, period, rows)
     assert program(f"settle {period} any") == "FINISHED"
     if site.app.is_mysql:  # A server that does not say which tables a chunk uses makes a redo doubtful.
-        site.ctl("dismiss", f"settlement/royalties/{period}", "--doubts", *WHO).check(YES)
+        run = f"settlement/royalties/{period}"
+        seen = site.place.seen(run, "doubts") if program == site.new else []
+        site.ctl("dismiss", run, "--doubts", *seen, *WHO).check(YES)
     program(f"approve {period}")
     assert program(f"release {period}") == "FINISHED"
 
@@ -139,7 +141,8 @@ def test_redo_after_a_dismissed_late_change__is_in_doubt(site):
     assert "a correction may have made up" in site.ctl(*words).check(YES).err
     assert site.new(f"settle_months {MONTHS[0]}") == "FINISHED"
     assert "redo_pays_corrected" in site.ctl("stuck", "--problem", "doubted", "-o", "json").out
-    site.ctl("dismiss", f"settlement/monthly/{REDONE}", "--doubts", *WHO).check(YES)
+    run = f"settlement/monthly/{REDONE}"
+    site.ctl("dismiss", run, "--doubts", *site.place.seen(run, "doubts"), *WHO).check(YES)
 
 
 def test_dismissed_late_change__is_listed_again_only_after_another(site):

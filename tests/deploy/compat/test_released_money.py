@@ -90,7 +90,8 @@ def redo(site, period):
     site.ctl(*shlex.split(command)[1:]).check(YES)
     earn(site, period, THREE)
     assert site.new(f"settle {period} {ROUNDED if period.startswith('wrong') else SUM}") == "FINISHED"
-    site.ctl("dismiss", f"settlement/royalties/{period}", "--doubts", *WHO)  # if the server hides a chunk's tables
+    run = f"settlement/royalties/{period}"
+    site.ctl("dismiss", run, "--doubts", *site.place.seen(run, "doubts"), *WHO)  # if the server hides a chunk's tables
 
 
 def test_approved_seal__is_released_and_keeps_its_digest(site):

@@ -306,6 +306,26 @@ def test_a_failed_and_overdue_job_is_dismissed_and_retired(browser, console):
     browser.wait_text("main", "No run has failed or is expected.")
 
 
+def test_a_late_change_is_dismissed_only_as_its_page_has_shown_it(browser, console, stage):
+    def report(sale):
+        change = {"job": "fees", "code": "changed", "reason": f"sale {sale} is late [late_rows]", "again": True}
+        stage.ask("settlement", "report", "fees/2026-06", change)
+
+    stage.ask("settlement", "start", "fees/2026-06", {"holder": "timer", "job": "fees"})
+    grant = stage.grants.wait_for(lambda record: record.value["holder"] == "timer").value
+    stage.ask("settlement", "finish", "fees/2026-06", stage.as_holder(grant))
+    report(1)
+    browser.open(console.url("/jobs?kind=settlement"))
+    browser.press_enter_on("[data-action=dismiss][data-finding=late_rows]")
+    report(2)
+    confirm_action(browser, "dismiss-unseen", "Nothing was dismissed")
+    browser.open(console.url("/jobs?kind=settlement"))
+    browser.wait_text("main", "sale 2 is late")
+    browser.press_enter_on("[data-action=dismiss][data-finding=late_rows]")
+    confirm_action(browser, "dismiss-seen", "Result: dismissed.")
+    assert console.rows("stuck", problem="late_change") == []
+
+
 def test_a_workers_items_die_and_are_retried_together(browser, console, stage):
     stage.ask("delivery", "request", "all", {"items": [{"lease": f"mail/{n}"} for n in range(4)]})
     stage.ask("delivery", "claim", "postman", {"credit_total": 6, "refresh": 1, "wait_ms": 600000, "ttl_ms": 600000})

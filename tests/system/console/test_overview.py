@@ -187,7 +187,8 @@ def test_pages__fit_and_can_be_read(browser, console, page):
 
 
 def test_a_dismissed_problem__leaves_the_overview(browser, console, stage):
-    stage.ask("settlement", "dismiss", f"{HOSTILE}/2026-04", {})
+    _, seen = stage.place.seen(f"settlement/{HOSTILE}/2026-04")
+    stage.ask("settlement", "dismiss", f"{HOSTILE}/2026-04", {"seen": seen})
     browser.look()
     browser.open(console.url("/"))
     assert browser.text("#jobs .verdict").startswith(str(FAILING + 4)) and not browser.all("#late_change")

@@ -112,6 +112,11 @@ abstract class Books {
         leasectl(words);
     }
 
+    /** Returns the token that a dismissal of the run's late change needs. */
+    static String seen(String run) throws IOException, InterruptedException {
+        return leasectl(List.of("show", run, "-o", "json")).replaceFirst("(?s).*\"seen\": ?\"(\\w+)\".*", "$1");
+    }
+
     static String leasectl(List<String> words) throws IOException, InterruptedException {
         var command = new ArrayList<>(List.of(System.getenv("LEASECTL")));
         command.addAll(words);

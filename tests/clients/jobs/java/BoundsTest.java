@@ -114,7 +114,8 @@ class BoundsTest {
             assertFalse(problems().contains("unprotected"), problems());
             assertEquals(!sales.contains("OR"), problems().contains("late_change"), sales);
             if (!sales.contains("OR")) {
-                Books.leasectl(List.of("dismiss", "settlement/" + name + "/2024-06", "--actor", "ann",
+                String run = "settlement/" + name + "/2024-06";
+                Books.leasectl(List.of("dismiss", run, "--seen", Books.seen(run), "--actor", "ann",
                         "--reason", "a test"));
             }
         }

@@ -170,6 +170,9 @@ abstract class Earnings extends Books {
         var words = new ArrayList<>(List.of(command, "settlement/" + name + "/" + period, "--actor", "ann", "--reason",
                 "a test"));
         words.addAll(List.of(more));
+        if (command.equals("dismiss")) {
+            words.addAll(List.of("--seen", Books.seen("settlement/" + name + "/" + period)));
+        }
         if (!List.of("retry", "dismiss").contains(command)) {
             words.addAll(List.of("--app-database", System.getenv("APP_DATABASE")));
         }

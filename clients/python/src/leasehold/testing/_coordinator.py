@@ -5,6 +5,7 @@ import math
 import threading
 import unicodedata
 import uuid
+import zlib
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
@@ -200,6 +201,13 @@ class Coordinator:
         decide: Callable[[Record, Json], Json] = getattr(self, f"_{verb}")
         return {"fence": data["fence"], "holder": record._grant["holder"]} | decide(record, data)
 
+    def seen_token(self, kind: str, name: str, what: str | None) -> str | None:
+        """Returns what `leasectl stuck` would print after --seen, or None if the dismissal needs no token."""
+        report = self.reports.get((kind, name))
+        if what != "doubts" and not (report and report.code == "changed"):
+            return None
+        return f"{zlib.crc32(repr((what == 'doubts', report)).encode()):08x}"
+
     def _of_period(self, kind: str, verb: str, name: str, record: Record | None, data: Json) -> Json:
         if verb == "report":
             if data.get("again") and data["reason"] in self._dismissed_changes.get((kind, name), ""):
@@ -214,7 +222,9 @@ class Coordinator:
         if verb == "dismiss":
             if not record or record.state != "finished":
                 return {"outcome": "out_of_step"}
-            if data["what"] == "doubts":
+            if data.get("seen") != self.seen_token(kind, name, data.get("what")):
+                return {"outcome": "out_of_step", "reason": "unseen"}
+            if data.get("what") == "doubts":
                 record._dismissed_by = data["actor"]
             elif report := self.reports.pop((kind, name), None):
                 self._dismissed_changes[kind, name] = report.reason

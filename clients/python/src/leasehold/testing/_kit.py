@@ -113,11 +113,15 @@ class Kit:
 
     def dismiss_changes(self, kind: str, name: str) -> None:
         """Answers the late changes that a finished period has reported, as `leasectl dismiss` would."""
-        self._apply(kind, "dismiss", name, {"what": "late_rows", "actor": "test"}, "dismissed")
+        self._dismiss(kind, name, "late_rows")
 
     def dismiss_doubts(self, kind: str, name: str) -> None:
         """Lets a finished period be released despite its doubts, as `leasectl dismiss --doubts` would."""
-        self._apply(kind, "dismiss", name, {"what": "doubts", "actor": "test"}, "dismissed")
+        self._dismiss(kind, name, "doubts")
+
+    def _dismiss(self, kind: str, name: str, what: str) -> None:
+        seen = self._coordinator.seen_token(kind, name, what)
+        self._apply(kind, "dismiss", name, {"what": what, "seen": seen, "actor": "test"}, "dismissed")
 
     def close_period(self, kind: str, name: str) -> None:
         """Tells a job that it no longer owes the period, named job/period, as `leasectl close` would."""
