@@ -357,6 +357,54 @@ static int take_flag(struct config *config, char **argv, struct error *error) {
     return !is_taken ? -1 : flag.takes_next ? 2 : 1;
 }
 
+/* The pointers and their texts are one allocation. */
+static char **copy_arguments(int argc, char *const *argv) {
+    size_t size = ((size_t)argc + 1) * sizeof *argv;
+    for (int i = 0; i < argc; i++)
+        size += strlen(argv[i]) + 1;
+    char **copy = memory_alloc(size);
+    char *text = (char *)(copy + argc + 1);
+    for (int i = 0; i < argc; i++) {
+        copy[i] = text;
+        text = stpcpy(text, argv[i]) + 1;
+    }
+    return copy;
+}
+
+/* Returns the value in "name=value" if that property is secret, or else NULL. */
+static char *find_secret_property(const struct config_schema *schema, char *text) {
+    char *equals = text != NULL ? strchr(text, '=') : NULL;
+    if (equals == NULL)
+        return NULL;
+    char *name = memory_copy_bytes(text, (size_t)(equals - text));
+    bool is_hidden = schema->property_is_secret(name);
+    free(name);
+    return is_hidden ? equals + 1 : NULL;
+}
+
+/* Returns the secret that the flag at argv[0] carries, or NULL. */
+static char *find_secret(const struct config_schema *schema, char **argv) {
+    char *text = argv[0];
+    if (strncmp(text, "-X", 2) == 0)
+        return find_secret_property(schema, text[2] != '\0' ? text + 2 : argv[1]);
+    size_t length = strcspn(text, "=");
+    bool is_path;
+    const struct config_row *row = row_of_flag(schema, text, length, &is_path);
+    if (row == NULL || is_path || !is_secret(row))
+        return NULL;
+    return text[length] == '=' ? text + length + 1 : argv[1];
+}
+
+char **config_hide_secrets(const struct config_schema *schema, int argc, char **argv) {
+    char **copy = copy_arguments(argc, argv);
+    for (int at = 1; at < argc && strcmp(argv[at], "--") != 0; at++) {
+        char *secret = find_secret(schema, argv + at);
+        if (secret != NULL)
+            memset(secret, '*', strlen(secret));
+    }
+    return copy;
+}
+
 bool config_take_flags(struct config *config, int *argc, char **argv, struct error *error) {
     int kept = *argc > 0 ? 1 : 0;
     int at = kept;

@@ -80,6 +80,10 @@ struct config;
 struct config *config_new(const struct config_schema *schema); /* schema is borrowed for good */
 void config_free(struct config *config);                       /* NULL allowed; secrets are wiped */
 
+/* Overwrites the values of secret flags and properties in the process's arguments, which every local user can read. Call it
+ * first in main. Returns a copy of argv as it was, to use in its place; one free() releases it. */
+char **config_hide_secrets(const struct config_schema *schema, int argc, char **argv);
+
 /* Takes the flags of the table (and -X) out of argv, up to "--"; what is left keeps its order, argv[0] stays. */
 bool config_take_flags(struct config *config, int *argc, char **argv, struct error *error) MUST_USE;
 

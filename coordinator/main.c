@@ -77,7 +77,7 @@ static int act(const struct options *options) {
     return run(options);
 }
 
-int main(int argc, char **argv) {
+static int load_and_act(int argc, char **argv) {
     struct options options;
     struct error error = {0};
     process_prepare();
@@ -88,5 +88,12 @@ int main(int argc, char **argv) {
     }
     int status = act(&options);
     options_release(&options);
+    return status;
+}
+
+int main(int argc, char **argv) {
+    char **words = config_hide_secrets(options_schema(OPTIONS_COORDINATOR), argc, argv);
+    int status = load_and_act(argc, words);
+    free(words);
     return status;
 }

@@ -282,10 +282,20 @@ static enum cli_exit run_line(struct cli *cli, int argc, char **argv) {
     return run_with_settings(cli, argc, argv);
 }
 
+/* `leasectl send` can get a grant's token as a field, or inside the JSON of its data. */
+static void hide_tokens(int argc, char **argv) {
+    for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++)
+        if (strncmp(argv[i], "token=", strlen("token=")) == 0 || strstr(argv[i], "\"token\"") != NULL)
+            memset(argv[i], '*', strlen(argv[i]));
+}
+
 int main(int argc, char **argv) {
+    char **words = config_hide_secrets(options_schema(OPTIONS_LEASECTL), argc, argv);
+    hide_tokens(argc, argv);
     struct cli cli = {.out = stdout, .err = stderr, .format = OUTPUT_TABLE, .colored = is_colored()};
     signal(SIGPIPE, SIG_DFL); /* `| head` ends us quietly */
-    enum cli_exit code = run_line(&cli, argc, argv);
+    enum cli_exit code = run_line(&cli, argc, words);
+    free(words);
     /* Data that could not be written was not delivered: a full disk must not look like success. */
     if (fflush(stdout) != 0 || ferror(stdout))
         return code == CLI_YES ? (int)CLI_SOFTWARE : (int)code;

@@ -92,7 +92,11 @@ def parse(words: list[str]) -> argparse.Namespace:
     parser.add_argument("framework", choices=FRAMEWORKS)
     parser.add_argument("--once", action="store_true", help="exit after the story")
     parser.add_argument("--broker", help="use this broker")
-    parser.add_argument("--database", help="keep the coordinator's data on this server (conninfo of a superuser)")
+    parser.add_argument(
+        "--database",
+        default=os.environ.pop("LEASE_DEV_DATABASE", None),
+        help="keep the coordinator's data on this server (conninfo of a superuser)",
+    )
     parser.add_argument("--build", default="build", help="the folder with the binaries")
     return parser.parse_args(words)
 

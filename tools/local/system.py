@@ -257,7 +257,7 @@ def stay_up(options):
   leasectl send --help              how to send a command
   leasectl tail results --follow    follow the results
   leasectl ls                       list the leases
-  psql "$LEASE_DATABASE" -c 'TABLE lease.timeline'
+  leasectl stuck                    list the problems
   curl http://127.0.0.1:{coordinator.port}/readyz   (also /metrics, /livez)
   http://{console}/        the web console
 """)
@@ -298,7 +298,7 @@ def show_demo(options):
 def parse(words):
     parser = argparse.ArgumentParser(prog="system.py", description=__doc__.splitlines()[0])
     parser.add_argument("--broker", help="use this broker")
-    parser.add_argument("--database", help="use this server (conninfo of a superuser)")
+    parser.add_argument("--database", default=os.environ.pop("LEASE_DEV_DATABASE", None), help="use this server (conninfo of a superuser)")
     parser.add_argument("--build", default="build", help="the folder with the binaries")
     parser.add_argument("--bench", action="store_true", help="run the broker with benchmark settings")
     parser.add_argument("--long", action="store_true", help="let the JVM optimize the broker, which pays off after some minutes")

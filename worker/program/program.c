@@ -77,8 +77,10 @@ int program_main(const struct program *program, void *settings, int argc, char *
         .property_is_secret = kafka_property_is_secret,
     };
     struct program_settings *common = settings;
+    char **words = config_hide_secrets(&schema, argc, argv);
     process_prepare();
-    int status = act(program, &schema, common, argc, argv);
+    int status = act(program, &schema, common, argc, words);
+    free(words);
     config_free(common->config);
     return status;
 }

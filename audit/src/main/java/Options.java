@@ -15,7 +15,7 @@ final class Options {
             journal number. It is read-only and can run alongside coordinators. It shares no code with them: it uses Kafka's Java client
             and pgjdbc.
 
-              lease-audit --brokers kafka:9092 --database 'host=db dbname=lease user=auditor password=...'
+              lease-audit --brokers kafka:9092 --database 'host=db dbname=lease user=auditor'
               lease-audit --file-server 'host=files dbname=files user=auditor' --root /srv/files -o json > audit.json
 
             exit codes: 0 no invariant is broken, 1 one is, 2 the audit could not run (see standard error), 64 wrong usage
@@ -146,7 +146,7 @@ final class Options {
                 }
                 value = words[i];
             }
-            take(word, value);
+            take(word, value.startsWith("LEASE_AUDIT_VALUE_") ? System.getenv().getOrDefault(value, value) : value); // see the launcher
         }
     }
 
