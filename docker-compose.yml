@@ -18,8 +18,8 @@
 #   metrics    Prometheus on localhost:9090, Grafana on localhost:3000 (admin, deploy/secrets/grafana_password)
 #
 # From the host: PostgreSQL on localhost:5432, Kafka on localhost:9092, the coordinators' /metrics, /livez and /readyz
-# on localhost:9464 and localhost:9465, the console, which only shows, on http://localhost:9466; LEASE_PORT_* in .env
-# move them. Nothing is published beyond this machine.
+# on localhost:9464 and localhost:9465, the console on http://localhost:9466 (deploy/secrets/console_token).
+# LEASE_PORT_* in .env move them. Nothing is published beyond this machine.
 # One broker and one server keep one copy of everything: for work that must survive a lost machine, give the
 # coordinators a replicated cluster of each through LEASE_BROKERS and the database secret.
 
@@ -57,6 +57,7 @@ x-coordinator: &coordinator
     <<: *environment
     LEASE_DATABASE_FILE: /run/secrets/coordinator_database
     LEASE_CONSOLE: 0.0.0.0:9466
+    LEASE_CONSOLE_TOKEN_FILE: /run/secrets/console_token
   volumes: ["coordinator-secrets:/run/secrets"]
   depends_on:
     init: {condition: service_completed_successfully}

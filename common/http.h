@@ -32,6 +32,7 @@ struct http_request;
 /* Borrowed until the request is answered; NULL: not there. Arguments are those behind the '?', decoded. */
 const char *http_request_argument(const struct http_request *request, const char *name);
 const char *http_request_header(const struct http_request *request, const char *name);
+const char *http_request_cookie(const struct http_request *request, const char *name);
 const struct buf *http_request_body(const struct http_request *request);
 /* The first argument whose name is not in the list (ends with NULL); NULL: all are. */
 const char *http_request_stray_argument(const struct http_request *request, const char *const *names);

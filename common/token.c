@@ -9,6 +9,7 @@
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/params.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -93,6 +94,14 @@ int32_t token_keys_mark(const struct token_keys *keys, bool of_previous) {
     derive(of_previous && keys->previous != NULL ? keys->previous : keys->current, &nobodys, text);
     text[8] = '\0';
     return (int32_t)(strtoul(text, NULL, 16) >> 1);
+}
+
+void token_derive_for(const char *secret, const char *purpose, char ret_text[static LEASE_TOKEN_TEXT_SIZE]) {
+    unsigned char digest[TOKEN_BYTES];
+    memory_or_exit(EVP_Q_mac(NULL, "HMAC", NULL, "SHA256", NULL, secret, strlen(secret), (const unsigned char *)purpose,
+                             strlen(purpose), digest, sizeof digest, NULL));
+    for (size_t i = 0; i < sizeof digest; i++)
+        snprintf(ret_text + 2 * i, 3, "%02x", digest[i]);
 }
 
 bool token_is_well_formed(const char *text, size_t size) {

@@ -37,6 +37,9 @@ int32_t token_keys_mark(const struct token_keys *keys, bool of_previous);
  * constant time: every wrong token is compared under all keys. */
 bool token_fits(const struct token_keys *keys, const struct claim_id *claim_id, const char *text);
 
+/* HMAC-SHA256(secret, purpose), written like a token: proof of the secret for one purpose, which does not reveal it. */
+void token_derive_for(const char *secret, const char *purpose, char ret_text[static LEASE_TOKEN_TEXT_SIZE]);
+
 /* 64 lower-case hexadecimal digits? (Form only.) */
 bool token_is_well_formed(const char *text, size_t size);
 

@@ -205,8 +205,7 @@ static bool start_console(struct coordinator *coordinator, struct error *error) 
         return true;
     if (!console_new(&options, &coordinator->console, error))
         return false;
-    log_write(&coordinator->log, LOG_INFO, "the console is served", "port", LOG_N(console_port(coordinator->console)),
-              "may_act", options.token != NULL ? "true" : "false", NULL);
+    log_write(&coordinator->log, LOG_INFO, "the console is served", "port", LOG_N(console_port(coordinator->console)), NULL);
     return true;
 }
 

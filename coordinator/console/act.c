@@ -11,7 +11,6 @@
 #include "common/event_text.h"
 #include "common/kafka_producer.h"
 #include "common/lease.h"
-#include "common/token.h"
 #include "coordinator/compose/compose.h"
 
 #include <stdlib.h>
@@ -51,17 +50,9 @@ static void forget(void *state) {
 /* ---- who may ----------------------------------------------------------------------------------------------- */
 
 bool act_is_allowed(const struct console *console, struct http_reply *reply) {
-    static const struct http_header challenge[] = {{"WWW-Authenticate", "Bearer"}, {NULL, NULL}};
-    static const char bearer[] = "Bearer ";
-    const char *given = http_request_header(reply->request, "Authorization");
-    if (console->options.token == NULL) {
-        api_fail(reply, 403, "read_only", "this console is read-only: no console token is configured");
-        return false;
-    }
-    if (given != NULL && strncasecmp(given, bearer, strlen(bearer)) == 0 && token_is_same(given + strlen(bearer), console->options.token))
+    if (login_has_token(&console->login, reply->request))
         return true;
-    api_fail(reply, 401, "token", "missing or wrong console token");
-    reply->headers = challenge;
+    login_refuse(reply);
     return false;
 }
 

@@ -33,7 +33,7 @@ static void append_commands(struct buf *page, const char *id, const char *fence,
     buf_release(&command);
 }
 
-void cases_draw(const struct console *console, const struct report_rows *rows, struct buf *page) {
+void cases_draw(const struct report_rows *rows, struct buf *page) {
     const struct report *report = rows->report;
     size_t id = rows_column(report, "id"), kind = rows_column(report, "kind"), lease = rows_column(report, "lease"), fence = rows_column(report, "fence");
     size_t what = rows_column(report, "what");
@@ -42,14 +42,12 @@ void cases_draw(const struct console *console, const struct report_rows *rows, s
         report_read(rows, row, values);
         buf_append_text(page, "<article>");
         rows_append_pairs(page, report, values);
-        if (console->options.token != NULL) {
-            buf_append_text(page, "<button type=\"button\" hidden");
-            append_attribute(page, "kind", values[kind]);
-            append_attribute(page, "lease", values[lease]);
-            append_attribute(page, "fence", values[fence]);
-            append_attribute(page, "what", values[what]);
-            buf_append_text(page, ">Resolve…</button>");
-        }
+        buf_append_text(page, "<button type=\"button\" hidden");
+        append_attribute(page, "kind", values[kind]);
+        append_attribute(page, "lease", values[lease]);
+        append_attribute(page, "fence", values[fence]);
+        append_attribute(page, "what", values[what]);
+        buf_append_text(page, ">Resolve…</button>");
         append_commands(page, values[id], values[fence], strcmp(values[what], "lapsed") == 0);
         buf_append_text(page, "</article>");
     }

@@ -14,16 +14,17 @@ enum { CONNECT_MS = 2000, DEADLINE_MS = CONSOLE_QUERY_MS + 1000, LOCK_MS = 500, 
        SHARE = 100 /* what looks at everything costs a hundredth of the connection's time at most, as coordinator/monitor/survey.c has it */ };
 
 /* Nothing from elsewhere runs, loads or frames this; and it tells nobody where it was. */
-static const struct http_header headers[] = {
-    {"Leasehold-More", "true"},
-    {"Content-Security-Policy", "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
-                                "form-action 'self'; base-uri 'none'; frame-ancestors 'none'"},
-    {"Referrer-Policy", "no-referrer"},
-    {"Cross-Origin-Opener-Policy", "same-origin"},
-    {"Cross-Origin-Resource-Policy", "same-origin"},
-    {NULL, NULL},
-};
-const struct http_header *const console_headers_of_more = headers;
+#define USUAL_HEADERS                                                                                                            \
+    {"Content-Security-Policy", "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " \
+                                "form-action 'self'; base-uri 'none'; frame-ancestors 'none'"},                                 \
+    {"Referrer-Policy", "no-referrer"},                                                                                          \
+    {"Cross-Origin-Opener-Policy", "same-origin"},                                                                               \
+    {"Cross-Origin-Resource-Policy", "same-origin"},                                                                             \
+    {NULL, NULL}
+
+static const struct http_header headers[] = {USUAL_HEADERS};
+const struct http_header *const console_headers_of_more = (const struct http_header[]){{"Leasehold-More", "true"}, USUAL_HEADERS};
+const struct http_header *const console_headers_of_challenge = (const struct http_header[]){{"WWW-Authenticate", "Bearer"}, USUAL_HEADERS};
 
 /* ---- the database ---- */
 
@@ -152,11 +153,15 @@ static bool is_called_rightly(const struct console *console, const struct http_r
 
 static void handle(void *context, struct http_reply *reply) {
     const struct console_route *route = context;
-    reply->headers = headers + 1;
-    if (is_called_rightly(route->console, reply->request))
-        route->answer(route->console, route->about, reply);
-    else
+    reply->headers = headers;
+    if (!is_called_rightly(route->console, reply->request))
         api_fail(reply, 421, "wrong_host", "the Host header must be an IP address, localhost, or a name in console_names");
+    else if (route->is_public || login_may_read(&route->console->login, reply->request))
+        route->answer(route->console, route->about, reply);
+    else if (strstr(route->path, "/api/") != NULL)
+        login_refuse(reply);
+    else
+        login_show_form(reply);
 }
 
 void console_add_route(struct console *console, const char *prefix, const char *name, console_answer_fn *answer, const void *about) {
@@ -168,6 +173,11 @@ void console_add_route(struct console *console, const char *prefix, const char *
     route->answer = answer;
     route->about = about;
     route->console = console;
+}
+
+void console_add_public_route(struct console *console, const char *prefix, const char *name, console_answer_fn *answer, const void *about) {
+    console_add_route(console, prefix, name, answer, about);
+    console->routes[console->route_count - 1].is_public = true;
 }
 
 /* ---- life ---- */
@@ -196,6 +206,8 @@ static bool open_server(struct console *console, struct error *error) {
 bool console_new(const struct console_options *options, struct console **ret_console, struct error *error) {
     struct console *console = memory_alloc(sizeof *console);
     console->options = *options;
+    login_init(&console->login, options->token);
+    login_add_routes(console);
     pages_add_routes(console);
     api_add_routes(console);
     live_add_routes(console);

@@ -4,7 +4,7 @@
  * up after CONSOLE_QUERY_MS; connections, bodies, rows, listeners and acts are bounded; a browser that is slow, or gone, is cut off (common/http.h).
  * What is done by it goes the way of every command: as a message on the kind's topic, which some coordinator takes in.
  *
- * Who reaches the address may read. Acts need the token, in a header that no other site can make a browser send. Requests
+ * Reading and acting need the token; login.h says how it is given. Requests
  * under a name that it was not told are refused: a stranger's may lead here, too. It speaks plain HTTP: what is to be reached from
  * elsewhere belongs behind a proxy with TLS. */
 #ifndef LEASE_CONSOLE_CONSOLE_H
@@ -23,9 +23,9 @@ enum { CONSOLE_QUERY_MS = 2000 };
 struct console_options {
     const char *address;                 /* "host:port" */
     const char *names;                   /* of hosts, with commas between, that requests may call it by; NULL: none but addresses and localhost */
-    const char *token;                   /* NULL: nobody may do anything but read */
+    const char *token;                   /* never NULL */
     const char *database;                /* libpq conninfo; the rights of lease_coordinator are enough */
-    const struct kafka_settings *kafka;  /* may write to the topics of the kinds, if there is a token */
+    const struct kafka_settings *kafka;  /* may write to the topics of the kinds */
     const char *topic_prefix;
     struct log *log;
 };

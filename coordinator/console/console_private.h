@@ -5,6 +5,7 @@
 #include "common/db.h"
 #include "common/http.h"
 #include "coordinator/console/console.h"
+#include "coordinator/console/login.h"
 #include "coordinator/console/progress.h"
 #include "coordinator/report/embedded.h"
 #include "coordinator/report/report.h"
@@ -29,6 +30,7 @@ struct console_route {
     console_answer_fn *answer;
     const void *about; /* a report, a page, a file */
     struct console *console;
+    bool is_public; /* it needs no token */
 };
 
 /* The answer to a question that looks at everything: there is one such report. */
@@ -41,6 +43,7 @@ struct console_kept {
 
 struct console {
     struct console_options options;
+    struct login login;
     struct http_server *server;
     pthread_t thread;
     _Atomic bool is_stopping;
@@ -61,6 +64,8 @@ extern const size_t console_files_count;
 const struct embedded_file *console_file(const char *name); /* a missing one is a bug */
 
 void console_add_route(struct console *console, const char *prefix, const char *name, console_answer_fn *answer, const void *about);
+/* The same for a route that shows nothing of the system, and so needs no token. */
+void console_add_public_route(struct console *console, const char *prefix, const char *name, console_answer_fn *answer, const void *about);
 
 /* The connection, made anew if need be. NULL: PostgreSQL is away; it is not asked again for a moment. */
 struct db *console_database(struct console *console, struct error *error);
@@ -73,6 +78,8 @@ void console_read_parameters(const struct http_request *request, const struct re
                              const char *ret_parameters[static REPORT_PARAMETERS_MAX]);
 /* For a list that is not all there is: what every answer has, and a word about that. */
 extern const struct http_header *const console_headers_of_more;
+/* For status 401: what every answer has, and the challenge. */
+extern const struct http_header *const console_headers_of_challenge;
 /* The HTTP status that an error means: 400 wrong question, 503 not now, 500 a fault of ours. */
 unsigned console_status_of(const struct error *error);
 

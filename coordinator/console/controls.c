@@ -52,26 +52,24 @@ static void append_cell(struct buf *page, const struct output_column *column, co
     buf_append_text(page, "</td>");
 }
 
-void controls_draw_kinds(const struct console *console, const struct report_rows *rows, struct buf *page) {
+void controls_draw_kinds(const struct report_rows *rows, struct buf *page) {
     const struct report *report = rows->report;
     size_t kind = rows_column(report, "kind"), paused = rows_column(report, "paused");
-    bool filled[OUTPUT_COLUMNS_MAX], can_act = console->options.token != NULL;
+    bool filled[OUTPUT_COLUMNS_MAX];
     const char *values[OUTPUT_COLUMNS_MAX];
     rows_find_filled(rows, filled);
     buf_append_text(page, "<table><thead><tr>");
     rows_append_heads(page, report, filled);
-    buf_appendf(page, "%s</tr></thead><tbody>", can_act ? "<th scope=\"col\" class=\"number\">ACTION</th>" : "");
+    buf_append_text(page, "<th scope=\"col\" class=\"number\">ACTION</th></tr></thead><tbody>");
     for (size_t row = 0; row < rows->count; row++) {
         report_read(rows, row, values);
         buf_append_text(page, "<tr>");
         for (size_t i = 0; i < report->column_count; i++)
             if (filled[i])
                 append_cell(page, &report->columns[i], values[kind], values[i]);
-        if (can_act) {
-            buf_append_text(page, "<td data-name=\"ACTION\" class=\"number\">");
-            append_button(page, values[paused] ? "resume" : "pause", values[paused] ? "Resume" : "Pause", values[kind]);
-            buf_append_text(page, "</td>");
-        }
+        buf_append_text(page, "<td data-name=\"ACTION\" class=\"number\">");
+        append_button(page, values[paused] ? "resume" : "pause", values[paused] ? "Resume" : "Pause", values[kind]);
+        buf_append_text(page, "</td>");
         buf_append_text(page, "</tr>");
     }
     buf_append_text(page, "</tbody></table>");
@@ -94,8 +92,7 @@ static void append_lease_buttons(struct buf *page, const struct report *report, 
     buf_append_text(page, "</p>");
 }
 
-static void draw_lease(const struct console *console, const struct report_rows *rows, const char *const *left_out,
-                       struct buf *page) {
+static void draw_lease(const struct report_rows *rows, const char *const *left_out, struct buf *page) {
     const char *values[OUTPUT_COLUMNS_MAX], *shown[OUTPUT_COLUMNS_MAX];
     size_t column = rows_column(rows->report, "error_summary");
     report_read(rows, 0, values);
@@ -105,8 +102,7 @@ static void draw_lease(const struct console *console, const struct report_rows *
     const char *errors = shown[column];
     shown[column] = NULL;
     rows_append_pairs(page, rows->report, shown);
-    if (console->options.token != NULL)
-        append_lease_buttons(page, rows->report, values);
+    append_lease_buttons(page, rows->report, values);
     if (errors == NULL)
         return;
     buf_append_text(page, "<h2>Errors</h2><code id=\"errors\">");
@@ -114,15 +110,15 @@ static void draw_lease(const struct console *console, const struct report_rows *
     buf_append_text(page, "</code>");
 }
 
-void controls_draw_lease(const struct console *console, const struct report_rows *rows, struct buf *page) {
-    draw_lease(console, rows, (const char *const[]){NULL}, page);
+void controls_draw_lease(const struct report_rows *rows, struct buf *page) {
+    draw_lease(rows, (const char *const[]){NULL}, page);
 }
 
 /* A lease is `free` while its period is blocked, and counts attempts anew in each generation. */
-void controls_draw_lease_of_period(const struct console *console, const struct report_rows *rows, struct buf *page) {
+void controls_draw_lease_of_period(const struct report_rows *rows, struct buf *page) {
     static const char *const told[] = {"id",       "state", "condition", "attempt",       "ended_at", "job",
                                        "progress", "cause", "choices",   "error_summary", NULL};
-    draw_lease(console, rows, told, page);
+    draw_lease(rows, told, page);
 }
 
 static void append_job_button(struct buf *page, const char *action, const char *label, const struct report *report,
@@ -136,14 +132,10 @@ static void append_job_button(struct buf *page, const char *action, const char *
     buf_appendf(page, ">%s…</button>", label);
 }
 
-void controls_draw_jobs(const struct console *console, const struct report_rows *rows, struct buf *page) {
+void controls_draw_jobs(const struct report_rows *rows, struct buf *page) {
     const struct report *report = rows->report;
     const char *values[OUTPUT_COLUMNS_MAX];
     bool filled[OUTPUT_COLUMNS_MAX];
-    if (console->options.token == NULL) {
-        rows_draw_table(console, rows, page);
-        return;
-    }
     rows_find_filled(rows, filled);
     buf_append_text(page, "<table><thead><tr>");
     rows_append_heads(page, report, filled);

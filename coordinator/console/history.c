@@ -174,12 +174,10 @@ static void draw(const struct report_rows *rows, bool is_of_period, struct buf *
     free(history.moments);
 }
 
-void history_draw(const struct console *console, const struct report_rows *rows, struct buf *page) {
-    (void)console;
+void history_draw(const struct report_rows *rows, struct buf *page) {
     draw(rows, false, page);
 }
 
-void history_draw_of_period(const struct console *console, const struct report_rows *rows, struct buf *page) {
-    (void)console;
+void history_draw_of_period(const struct report_rows *rows, struct buf *page) {
     draw(rows, true, page);
 }

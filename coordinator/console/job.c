@@ -152,8 +152,7 @@ static void append_open(const struct report_rows *periods, struct buf *page) {
 }
 
 /* The rows are in the order of their states. Amounts are the application's data, so they need the token. */
-static void append_open_transfers(const struct console *console, const struct report_rows *left, const char *period,
-                                  struct buf *page) {
+static void append_open_transfers(const struct report_rows *left, const char *period, struct buf *page) {
     const char *values[TRANSFER_COLUMNS], *heading = NULL;
     const struct output_column *columns = left->report->columns;
     for (size_t row = 0; row < left->count; row++) {
@@ -170,8 +169,7 @@ static void append_open_transfers(const struct console *console, const struct re
         if (values[TRANSFER_SINCE] != NULL)
             rows_append_cell(page, &columns[TRANSFER_SINCE], values[TRANSFER_SINCE]);
         buf_append_text(page, "</td><td class=\"number\" data-name=\"AMOUNT\">");
-        if (console->options.token != NULL)
-            controls_append_amount(values[TRANSFER_ID], page);
+        controls_append_amount(values[TRANSFER_ID], page);
         buf_append_text(page, "</td></tr>");
     }
     buf_appendf(page,
@@ -241,7 +239,7 @@ static void append_transfers(struct console *console, const struct report_rows *
                             (const char *const[]){kind, values[rows_column(periods->report, "lease")], "unpaid"},
                             LISTED_TRANSFERS, &left, &error);
         if (is_ok && left.count > 0)
-            append_open_transfers(console, &left, values[rows_column(periods->report, "period")], page);
+            append_open_transfers(&left, values[rows_column(periods->report, "period")], page);
         report_release(&left);
     }
     if (!is_ok) {
@@ -317,10 +315,10 @@ void job_append_page(struct console *console, const char *kind, const char *job,
         reply->status = 404;
         buf_append_text(page, "<p class=\"nothing\">There is no such job.</p>");
     } else if (periods.count == 0) {
-        rows_draw_upright(console, &about, page);
+        rows_draw_upright(&about, page);
         buf_append_text(page, "<p class=\"nothing\">No period has begun or is due.</p>");
     } else {
-        rows_draw_upright(console, &about, page);
+        rows_draw_upright(&about, page);
         grid_draw(&periods, page);
         if (periods.is_cut)
             buf_appendf(page, "<p class=\"quiet\">The grid has the last %d periods.</p>", GRID_PERIODS);

@@ -178,7 +178,7 @@ static void append_queues(const struct console *console, const struct answer *ki
     if (has_problem)
         buf_appendf(page, "<p class=\"causes\">%s</p>", buf_text(&titles));
     if (kinds->rows.count > 0)
-        controls_draw_kinds(console, &kinds->rows, page);
+        controls_draw_kinds(&kinds->rows, page);
     if (kinds->rows.is_cut)
         buf_appendf(page, "<p class=\"quiet\">Only the first %zu kinds are counted.</p>", kinds->rows.count);
     append_queue_notes(console, line, reply);
@@ -202,7 +202,7 @@ void overview_append_page(struct console *console, struct http_reply *reply) {
     if (stuck.is_known) {
         buf_appendf(page, "<section><h2>Problems</h2>%s",
                     stuck.rows.count == 0 ? "<p class=\"nothing\">Nothing is stuck.</p>" : "");
-        problem_list_draw_folded(console, &stuck.rows, page);
+        problem_list_draw_folded(&stuck.rows, page);
         buf_append_text(page, "</section>");
     }
     report_release(&stuck.rows);

@@ -121,7 +121,8 @@ static void begin_page(const struct page *here, const struct http_request *reque
     buf_append_text(page, "<!doctype html><html lang=\"en\"><head><meta charset=\"utf-8\"><meta name=\"viewport\" content=\"width=device-width\"><title>");
     append_title(here, request, page);
     buf_append_text(page, " · Leasehold</title><link rel=\"icon\" href=\"/console.svg\"><link rel=\"stylesheet\" href=\"/console.css?" LEASE_VERSION
-                          "\"><script src=\"/console.js?" LEASE_VERSION "\" defer></script></head><body>");
+                          "\"><script src=\"/console.js?" LEASE_VERSION "\" defer></script>"
+                          "<script src=\"/login.js?" LEASE_VERSION "\" type=\"module\"></script></head><body>");
     append_menu(here, page);
     clock_format(clock_wall_us(), now);
     buf_appendf(page, "<main id=\"main\" tabindex=\"-1\" data-fresh=\"%s\"><h1>", here->is & PAGE_LIVE ? "live" : "clock");
@@ -129,11 +130,11 @@ static void begin_page(const struct page *here, const struct http_request *reque
     buf_appendf(page, "</h1><p class=\"quiet\">as of %.10s %.8s UTC</p>", now, now + 11);
 }
 
-static void end_page(const struct console *console, const struct page *here, struct buf *page) {
+static void end_page(const struct page *here, struct buf *page) {
     buf_append_text(page, "</main>");
-    if ((here->is & PAGE_RESOLVES) && console->options.token != NULL)
+    if (here->is & PAGE_RESOLVES)
         buf_append_text(page, console_file("resolve.html")->text);
-    if ((here->is & PAGE_ACTS) && console->options.token != NULL)
+    if (here->is & PAGE_ACTS)
         buf_appendf(page, "%s<script src=\"/actions.js?" LEASE_VERSION "\" type=\"module\"></script>", console_file("actions.html")->text);
     buf_append_text(page, "</body></html>\n");
 }
@@ -194,15 +195,15 @@ static bool can_go_on(const struct report *report, const char *const *parameters
 
 /* ---- sections ---- */
 
-static void append_rows(const struct console *console, const struct page *here, const struct section *section, const struct report_rows *rows,
+static void append_rows(const struct page *here, const struct section *section, const struct report_rows *rows,
                         const char *const *parameters, struct buf *page) {
     if (rows->count == 0) {
         buf_appendf(page, "<p class=\"nothing\">%s</p>", section->nothing);
         return;
     }
-    if (section->report == &report_leases && console->options.token != NULL)
+    if (section->report == &report_leases)
         controls_append_bulk(rows, parameters, page);
-    section->draw(console, rows, page);
+    section->draw(rows, page);
     if (rows->is_cut && can_go_on(section->report, parameters))
         append_next(here, rows, parameters, page);
     else if (rows->is_cut)
@@ -231,7 +232,7 @@ static bool append_section(struct console *console, const struct page *here, con
         if (section->heading != NULL)
             buf_appendf(page, "<h2>%s</h2>", section->heading);
         if (is_answered)
-            append_rows(console, here, section, &rows, parameters, page);
+            append_rows(here, section, &rows, parameters, page);
         else
             pages_append_fault(&error, reply);
         buf_append_text(page, "</section>");
@@ -313,7 +314,7 @@ static void answer_page(struct console *console, const void *about, struct http_
     if (here->is & PAGE_FILTERED)
         append_filters(here, reply->request, &reply->body);
     append_sections(console, here, reply);
-    end_page(console, here, &reply->body);
+    end_page(here, &reply->body);
 }
 
 /* ---- files ---- */
@@ -321,7 +322,7 @@ static void answer_page(struct console *console, const void *about, struct http_
 static const struct asset {
     const char *name, *content_type;
 } assets[] = {{"console.css", "text/css; charset=utf-8"}, {"console.js", "text/javascript; charset=utf-8"}, {"console.svg", "image/svg+xml"},
-              {"actions.js", "text/javascript; charset=utf-8"}};
+              {"actions.js", "text/javascript; charset=utf-8"}, {"login.js", "text/javascript; charset=utf-8"}};
 
 /* Pages ask for them under the version's name, so an hour is no risk. */
 static void answer_asset(struct console *console, const void *about, struct http_reply *reply) {
@@ -337,5 +338,5 @@ void pages_add_routes(struct console *console) {
     for (size_t i = 0; i < PAGES; i++)
         console_add_route(console, "", pages[i].path, answer_page, &pages[i]);
     for (size_t i = 0; i < sizeof assets / sizeof assets[0]; i++)
-        console_add_route(console, "/", assets[i].name, answer_asset, &assets[i]);
+        console_add_public_route(console, "/", assets[i].name, answer_asset, &assets[i]);
 }

@@ -95,8 +95,7 @@ static void append_entries(const struct report_rows *rows, const struct group *g
         buf_appendf(page, "<p class=\"rest\"><a href=\"/stuck?problem=%s\">Show the others</a></p>", group->type->code);
 }
 
-void problem_list_draw(const struct console *console, const struct report_rows *rows, struct buf *page) {
-    (void)console;
+void problem_list_draw(const struct report_rows *rows, struct buf *page) {
     for (struct group group = {0}; group.end < rows->count;) {
         group = read_group(rows, group.end);
         buf_appendf(page, "<div class=\"group %s\" id=\"%s\"><h3>", problem_severity_name(group.type->severity),
@@ -108,8 +107,7 @@ void problem_list_draw(const struct console *console, const struct report_rows *
     }
 }
 
-void problem_list_draw_folded(const struct console *console, const struct report_rows *rows, struct buf *page) {
-    (void)console;
+void problem_list_draw_folded(const struct report_rows *rows, struct buf *page) {
     for (struct group group = {0}; group.end < rows->count;) {
         group = read_group(rows, group.end);
         buf_appendf(page, "<details class=\"group %s\" id=\"%s\"><summary>",

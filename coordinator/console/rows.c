@@ -158,11 +158,10 @@ void rows_append_cells(struct buf *page, const struct report *report, const bool
     }
 }
 
-void rows_draw_table(const struct console *console, const struct report_rows *rows, struct buf *page) {
+void rows_draw_table(const struct report_rows *rows, struct buf *page) {
     bool filled[OUTPUT_COLUMNS_MAX];
     const char *values[OUTPUT_COLUMNS_MAX];
     const struct report *report = rows->report;
-    (void)console;
     rows_find_filled(rows, filled);
     buf_append_text(page, "<table><thead><tr>");
     rows_append_heads(page, report, filled);
@@ -190,9 +189,8 @@ void rows_append_pairs(struct buf *page, const struct report *report, const char
     buf_append_text(page, "</dl>");
 }
 
-void rows_draw_period(const struct console *console, const struct report_rows *rows, struct buf *page) {
+void rows_draw_period(const struct report_rows *rows, struct buf *page) {
     const char *values[OUTPUT_COLUMNS_MAX];
-    (void)console;
     report_read(rows, 0, values);
     buf_append_text(page, "<p>A period of the job ");
     append_value(page, rows->report, rows_column(rows->report, "job"), values);
@@ -201,9 +199,8 @@ void rows_draw_period(const struct console *console, const struct report_rows *r
     rows_append_pairs(page, rows->report, values);
 }
 
-void rows_draw_upright(const struct console *console, const struct report_rows *rows, struct buf *page) {
+void rows_draw_upright(const struct report_rows *rows, struct buf *page) {
     const char *values[OUTPUT_COLUMNS_MAX];
-    (void)console;
     for (size_t row = 0; row < rows->count; row++) {
         report_read(rows, row, values);
         rows_append_pairs(page, rows->report, values);

@@ -10,7 +10,7 @@
 struct console;
 
 /* How a section of a page shows its rows. */
-typedef void rows_draw_fn(const struct console *console, const struct report_rows *rows, struct buf *page);
+typedef void rows_draw_fn(const struct report_rows *rows, struct buf *page);
 
 rows_draw_fn rows_draw_table;   /* what comes last by time is on top */
 rows_draw_fn rows_draw_upright; /* names and values */

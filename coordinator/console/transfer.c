@@ -42,11 +42,9 @@ static void append_transfer(struct console *console, const char *const *values, 
     buf_appendf(page, "<section id=\"transfer\"><h2>%s</h2><p>", state->heading);
     html_append(page, state->meaning);
     buf_append_text(page, ".</p>");
-    if (console->options.token != NULL) {
-        buf_append_text(page, "<p class=\"actions\">");
-        controls_append_amount(values[TRANSFER_ID], page);
-        buf_append_text(page, "</p>");
-    }
+    buf_append_text(page, "<p class=\"actions\">");
+    controls_append_amount(values[TRANSFER_ID], page);
+    buf_append_text(page, "</p>");
     if (problem != NULL)
         append_remedy(console, problem->code, values[TRANSFER_ID], reply);
     buf_append_text(page, "</section>");

@@ -74,7 +74,7 @@ static const struct metric_row rows[ROWS] = {
     [RUN_PROBLEM] = {.name = "lease_run_problem", .type = METRIC_GAUGE, .labels = {"run", "problem"},
                      .help = "1 for a run or job that is failed, unfinished, refused, overdue, blocked, owed, doubted, unsent or unprotected, or has a late_change or an unknown_zone; up to 100 of each and 500 in all, each job's oldest first"},
     [RUN_PROGRESS] = {.name = "lease_run_progress_info", .type = METRIC_GAUGE, .labels = {"run", "progress"},
-                      .help = "1, with what the holder of such a run last said of its progress"},
+                      .help = "1, with what the holder of such a run last said of its progress, without a job's position"},
     [APPLICATION_PROBLEM] = {.name = "lease_application_problem", .type = METRIC_GAUGE, .labels = {"subject", "problem"},
                              .help = "1 for a kind, job or application with the problem no_forwarder, not_adopted, setup_differs, name_taken, outbox_held, outbox_refused or outbox_backlog"},
     [ITEMS_UNCLAIMED_AGE] = {.name = "lease_items_unclaimed_seconds", .type = METRIC_GAUGE, .labels = {"kind"}, .per_unit = MS,

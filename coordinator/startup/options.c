@@ -39,11 +39,11 @@ static const struct config_row rows[] = {
     {FIELD(http), TEXT(1, 80), .programs = COORDINATOR, .initial = "127.0.0.1:9464", .check = http_address_check,
      .help = "address:port for /metrics, /livez and /readyz; port 0 picks a free port and logs it"},
     {FIELD(console), TEXT(1, 80), .programs = COORDINATOR, .check = http_address_check,
-     .help = "address:port of the web console, such as 127.0.0.1:9465; reading needs no login; disabled if not set"},
+     .help = "address:port of the web console, such as 127.0.0.1:9465; needs console_token; disabled if not set"},
     {FIELD(console_names), TEXT(1, 1000), .programs = COORDINATOR,
      .help = "comma-separated host names that the console accepts, besides IP addresses and localhost"},
     {FIELD(console_token), TEXT(16, 4096), .programs = COORDINATOR, .secrecy = CONFIG_SECRET_NO_FLAG,
-     .help = "password for actions and payloads in the console, which is read-only if not set; needs write access to the kinds' topics"},
+     .help = "password of the console and its API; their actions also need write access to the kinds' topics"},
     {FIELD(topic_prefix), TEXT(0, 100), .programs = BOTH, .initial = "", .check = kafka_name_check,
      .help = "prefix of every topic name and of the consumer group"},
     {FIELD(group), TEXT(1, 100), .programs = COORDINATOR, .initial = "lease-coordinator", .check = kafka_name_check,
@@ -133,6 +133,10 @@ static bool check_together(const struct options *options, struct error *error) {
                          (long long)options->batch_wait_ms, (long long)options->session_timeout_ms);
     if (options->token_key_previous != NULL && strcmp(options->token_key, options->token_key_previous) == 0)
         return error_set(error, ERROR_FATAL, "configuration", "token_key and token_key_previous are the same");
+    if (options->console != NULL && options->console_token == NULL)
+        return error_set(error, ERROR_FATAL, "configuration",
+                         "the console needs a token: run '(umask 027; openssl rand -hex 24 > FILE)', let this account read the file, "
+                         "and add 'console_token_file = FILE' or set LEASE_CONSOLE_TOKEN_FILE");
     return true;
 }
 

@@ -28,7 +28,7 @@ struct options {
     const char *http;
     const char *console;       /* NULL: there is none */
     const char *console_names; /* NULL: none */
-    const char *console_token; /* secret; NULL: the console only shows */
+    const char *console_token; /* secret; set if the console is */
     const char *topic_prefix; /* before every topic's name and the group's */
     const char *group;
     const char *instance;

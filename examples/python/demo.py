@@ -63,6 +63,7 @@ def main(path: Path) -> None:
     print(f"\nSee each attempt with: leasectl jobs {job} 2026-06-03")
     if console := os.environ.get("DEMO_CONSOLE"):
         print(f"The job's page is {console}/job?kind=settlement&job={job}")
+        print("Log in with the token in deploy/secrets/console_token")
 
 
 if __name__ == "__main__":

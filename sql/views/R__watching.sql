@@ -57,7 +57,8 @@ CREATE OR REPLACE VIEW lease.watched_state AS
   UNION ALL
   (SELECT DISTINCT 'lease_application_problem', subject, problem, 1 FROM lease.outbox_problems WHERE problem <> 'name_shared' ORDER BY 3, 2 LIMIT 500)
   UNION ALL
-  SELECT DISTINCT 'lease_run_progress_info', run, progress, 1 FROM named WHERE progress <> ''
+  -- /metrics needs no login, and a job's position may be a payee.
+  SELECT DISTINCT 'lease_run_progress_info', run, split_part(progress, ', at ', 1), 1 FROM named WHERE progress <> ''
   UNION ALL
   SELECT 'lease_transfers_stopped', n.kind, m.problem, m.value
     FROM died n, LATERAL (VALUES ('transfer_refused', n.refused), ('transfer_undecided', n.undecided), ('transfer_differs', n.differs),

@@ -1,4 +1,6 @@
 """A coordinator's console, asked without a browser."""
+import contextlib
+import functools
 import http.client
 import json
 import time
@@ -27,14 +29,29 @@ class Console:
     def __init__(self, coordinator):
         self.coordinator = coordinator
         self.address = coordinator.child.env["LEASE_CONSOLE"]
+        self.token = coordinator.child.env["LEASE_CONSOLE_TOKEN"]
+
+    @functools.cached_property
+    def cookie(self):
+        """What a browser sends after its login."""
+        with contextlib.closing(http.client.HTTPConnection(self.address, timeout=60)) as connection:
+            connection.request("POST", "/login", f"token={self.token}")
+            return connection.getresponse().headers["Set-Cookie"].partition(";")[0]
+
+    def log_in(self, browser):
+        browser.open(self.url("/"))
+        browser.find("#login [name=token]").send_keys(self.token + "\n")
+        browser.wait_text("nav", "Overview")
+        browser.complaints()      # which forgets the status 401
+        return browser
 
     def url(self, path="/"):
         return f"http://{self.address}{path}"
 
     def open(self, method, path, headers=None, body=None):
-        """The connection and its answer, whose body is still to be read."""
+        """The connection and its answer, whose body is still to be read. It has the cookie, unless `headers` has another."""
         connection = http.client.HTTPConnection(self.address, timeout=60)
-        connection.request(method, path, body, headers or {})
+        connection.request(method, path, body, {"Cookie": self.cookie} | (headers or {}))
         return connection, connection.getresponse()
 
     def ask(self, path, method="GET", headers=None, body=None, **arguments):

@@ -69,15 +69,15 @@ def show(options: argparse.Namespace) -> int:
         ending.callback(place.close)
         try:
             place.prepare()
-            key, console = system.keep_token_key(place), f"127.0.0.1:{free_port()}"
-            place.coordinator(console=console, **key).start()
+            key = system.keep_token_key(place)
+            coordinator = place.coordinator(console=f"127.0.0.1:{free_port()}", **key).start()
             shop = example(place, ending)
             tell(f"setting examples/{shop.source.name} up: its database, its tables and its leasehold.ini")
             shop.set_up()
             shop.fill()
             shop.start()
             refused = Story(shop, Teller(place, tell)).play()
-            tell(f"\nThe console shows the job, its transfers and the refusal: http://{console}/")
+            tell(f"\nThe console shows the job, its transfers and the refusal: {coordinator.console_link()}")
             if not options.once:
                 tell(what_next(shop, refused, key["token_key_file"]))
                 stay_up(shop)

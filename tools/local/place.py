@@ -7,6 +7,7 @@ import signal
 import socket
 import subprocess
 import urllib.error
+import urllib.parse
 import urllib.request
 
 from confluent_kafka import KafkaException
@@ -96,6 +97,8 @@ class Place:
         """A coordinator (not started) whose database account may do only what the role lease_coordinator may."""
         if not hasattr(self, "_login"):
             self._login = self.database.login("lease_coordinator")
+        if settings.get("console"):
+            settings.setdefault("console_token", secrets.token_hex(24))
         one = Coordinator(self, f"c{len(self.coordinators) + 1}", dict({"database": self._login}, **settings))
         self.coordinators.append(one)
         return one
@@ -178,6 +181,11 @@ class Coordinator:
         environment["LEASE_CRASH_LOG"] = self.crash_log
         self.child = Child(f"coordinator {name}", place.command("lease-coordinator"),
                            os.path.join(place.folder, f"{name}.log"), env=environment)
+
+    def console_link(self):
+        """The address of its console, with the token that logs a browser in."""
+        token = urllib.parse.urlencode({"token": self.child.env["LEASE_CONSOLE_TOKEN"]})
+        return f"http://{self.child.env['LEASE_CONSOLE']}/#{token}"
 
     def start(self, crash=None, wait=True, limit=60):
         """Starts it; `crash` is a LEASE_CRASH text. Waits until it is ready, unless told otherwise."""

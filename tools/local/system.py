@@ -259,7 +259,8 @@ def stay_up(options):
   leasectl ls                       list the leases
   leasectl stuck                    list the problems
   curl http://127.0.0.1:{coordinator.port}/readyz   (also /metrics, /livez)
-  http://{console}/        the web console
+
+The web console: {coordinator.console_link()}
 """)
             if options.env:
                 write_secretly(options.env, "".join(f"{name}={shlex.quote(value)}\n" for name, value in settings.items()))

@@ -9,7 +9,7 @@ const ACTIONS = {
   retire: ["Retire", "The run is no longer expected to succeed, until a start says so again."],
   pause: ["Pause", "No new leases of this kind are granted. Current holders continue."],
   resume: ["Resume", "Leases of this kind are granted again."],
-  payload: ["Show payload", "Payload and result are visible only with the console token."],
+  payload: ["Show payload", "Payload and result are the application's data."],
 };
 
 const DISMISS_SEEN = "The change or difference on this page counts as settled. First do what the page says about it.";

@@ -31,6 +31,8 @@ const showButtons = () => document.querySelectorAll('button[data-kind], button.c
 // What a proxy answers in the coordinator's place has no such part; a page that says "not found" or "not now" has.
 async function fetchMain() {
   const answer = await fetch(location.href);
+  if (answer.status === 401)   // the token was replaced
+    location.reload();
   const main = new DOMParser().parseFromString(await answer.text(), 'text/html').querySelector('main[data-fresh]');
   if (main === null)
     throw new Error(`no page, but status ${answer.status}`);

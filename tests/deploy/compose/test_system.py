@@ -86,9 +86,11 @@ def test_everything_comes_up(stack):
     tell("everything is up")
 
 
-def test_the_console_shows_and_does_nothing_more(stack):
-    assert "Problems" in page(stack, 9466, "/") and json.loads(page(stack, 9466, "/api/v1/kinds")) is not None
-    assert "<button" not in page(stack, 9466, "/stuck")
+def test_the_console_needs_the_token_of_the_secrets(stack):
+    token = stack.run_in("coordinator-1", "cat", "/run/secrets/console_token")[1].strip()
+    program = ("import http.client, sys; link = http.client.HTTPConnection('127.0.0.1:9466', timeout=20);"
+               "link.request('GET', '/api/v1/kinds', headers={'Authorization': 'Bearer ' + sys.argv[1]}); print(link.getresponse().status)")
+    assert [stack.engine.inside("/usr/bin/python3", "-c", program, given).strip() for given in (token, "other")] == ["200", "401"]
 
 
 def test_a_worker_without_its_volume_finds_nothing(stack):

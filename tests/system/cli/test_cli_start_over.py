@@ -392,7 +392,7 @@ def test_metrics__name_the_period_and_its_progress(period, stage):
     period.begin().pay().end("release")
     series = [
         f'lease_run_problem{{run="{period.run}",problem="unfinished"}} 1',
-        f'lease_run_progress_info{{run="{period.run}",progress="1 chunk, at 100"}} 1',
+        f'lease_run_progress_info{{run="{period.run}",progress="1 chunk"}} 1',
     ]
     eventually(lambda: set(series) <= set(stage.coordinator.get("/metrics")[1].splitlines()))
 

@@ -1,4 +1,4 @@
-"""Fixtures: a place with cases for an operator and two consoles: one that only shows, and one with a token."""
+"""Fixtures: a place with cases for an operator and two consoles, each with its own token."""
 
 import pytest
 
@@ -53,6 +53,6 @@ def console(stage):
 
 
 @pytest.fixture(scope="module")
-def showing(stage):
-    """The console of another coordinator, which was given no token, on every address of this machine."""
-    return Console(stage.place.coordinator(lanes=1, console=f"0.0.0.0:{harness.free_port()}").start())
+def other_console(stage):
+    """The console of another coordinator, with another token."""
+    return Console(stage.place.coordinator(lanes=1, console=f"127.0.0.1:{harness.free_port()}").start())

@@ -1,5 +1,8 @@
 """The console as people see it, in a real Chromium: each page, wide and narrow, light and dark; a case that is resolved, one where somebody was
 faster, and one without the right token. The pictures are in build/test-files/."""
+import contextlib
+import urllib.parse
+
 import pytest
 from selenium.webdriver.common.keys import Keys
 
@@ -34,8 +37,8 @@ return worst;
 
 
 @pytest.fixture(scope="module")
-def browser(stage):
-    browser = Browser(stage.place.folder)
+def browser(stage, console):
+    browser = console.log_in(Browser(stage.place.folder))
     yield browser
     browser.close()
 
@@ -72,13 +75,13 @@ def test_the_live_page_draws_what_came_while_nobody_looked(browser, console, sta
     browser.wait_text("main tbody", "cleanup/seen-late")
 
 
-def test_the_live_page_comes_back_after_it_was_sent_away(browser, showing):
+def test_the_live_page_comes_back_after_it_was_sent_away(browser, other_console):
     """On a console that has had no stream yet: a closed one is noticed late, and would free a place for the page."""
     listeners = []
     try:
         while not listeners or listeners[-1].answer.status == 200:
-            listeners.append(Listener(showing, after=0))
-        browser.open(showing.url("/live"))
+            listeners.append(Listener(other_console, after=0))
+        other_console.log_in(browser).open(other_console.url("/live"))
         browser.wait_text("#pulse", "disconnected")
     finally:
         for listener in listeners:
@@ -214,14 +217,29 @@ def test_another_token_resolves_nothing(browser, console):
     assert console.rows("cases", lease="f8")
 
 
-def test_without_a_token_there_is_no_button(browser, showing):
-    browser.open(showing.url("/stuck"))
-    assert browser.all("article") and not browser.all("button:not(.copy)")
+def test_a_link_logs_in_and_its_token_leaves_the_address(console, stage):
+    link = console.url("/stuck#" + urllib.parse.urlencode({"token": TOKEN}))
+    with contextlib.closing(Browser(stage.place.folder)) as browser:
+        browser.look(NARROW)
+        browser.open(console.url("/stuck"))
+        assert "cleanup/" not in browser.driver.page_source
+        browser.find("[name=token]").send_keys("some other token", Keys.ENTER)
+        browser.wait_text("#login-said", "not the console's token")
+        browser.shoot("login")
+        for _ in ("on the form", "once logged in"):
+            browser.open(link)
+            browser.wait_text("main", "cleanup/")
+            eventually(lambda: browser.driver.current_url == console.url("/stuck"), 60)
+        assert [cookie["httpOnly"] for cookie in browser.driver.get_cookies()] == [True]
+        browser.driver.delete_all_cookies()
+        browser.wait_text("h1", "Log in")
+    assert TOKEN not in stage.coordinator.child.log_tail(10000)
 
 
 def test_everything_is_readable_without_the_script(console, stage):
     browser = Browser(stage.place.folder, has_script=False)
     try:
+        console.log_in(browser)
         browser.look()
         browser.open(console.url("/stuck"))
         assert not any(button.is_displayed() for button in browser.all("main button"))
@@ -308,8 +326,8 @@ def test_a_failed_and_overdue_job_is_dismissed_and_retired(browser, console):
 
 def test_a_late_change_is_dismissed_only_as_its_page_has_shown_it(browser, console, stage):
     def report(sale):
-        change = {"job": "fees", "code": "changed", "reason": f"sale {sale} is late [late_rows]", "again": True}
-        stage.ask("settlement", "report", "fees/2026-06", change)
+        change = {"holder": "timer", "code": "changed", "reason": f"sale {sale} is late [late_rows]", "again": True}
+        assert stage.ask("settlement", "report", "fees/2026-06", change)["outcome"] == "reported"
 
     stage.ask("settlement", "start", "fees/2026-06", {"holder": "timer", "job": "fees"})
     grant = stage.grants.wait_for(lambda record: record.value["holder"] == "timer").value

@@ -1,4 +1,4 @@
-"""The console's server: the same rows as leasectl, escaped, bounded, read-only without a token; acts that are answered; decisions as they come."""
+"""The console's server: the same rows as leasectl, escaped, bounded, closed without its token; acts that are answered; decisions as they come."""
 import json
 import os
 import pathlib
@@ -185,7 +185,7 @@ def test_answers_are_as_described(console, description):
     told = 0
     for path, methods in description["paths"].items():
         operation = methods.get("get")
-        if operation is None or path.endswith("/live") or "security" in operation:
+        if operation is None or path.endswith(("/live", "/payload")):
             continue
         given = {"kind": "settlement", "lease": "2026-06"} if path.endswith(("/lease", "/timeline")) else {}
         given |= {"kind": "cleanup", "state": "dead"} if path.endswith("/matching") else {}
@@ -234,15 +234,15 @@ def test_what_hangs_on_the_login_is_not_told_to_everybody(console):
     assert console.ask("/api/v1/can_edit", resource="album/7").status == 404
 
 
-def test_names_that_it_was_not_told_are_refused(console, showing):
+def test_names_that_it_was_not_told_are_refused(console, other_console):
     def statuses(who, *hosts):
         return {who.ask("/api/v1/leases", headers={"Host": host}).status for host in hosts}
 
-    for who in (console, showing):
+    for who in (console, other_console):
         port = who.address.split(":")[1]
         assert statuses(who, "evil.example", "127.0.0.1.evil.example", f"evil.example:{port}", "example.org", "lease") == {421}
         assert statuses(who, "localhost", f"localhost:{port}", "127.0.0.1", f"[::1]:{port}", f"10.0.0.1:{port}") == {200}
-    assert statuses(console, *NAMES, f"{NAMES[0].upper()}:443") == {200} and statuses(showing, *NAMES) == {421}
+    assert statuses(console, *NAMES, f"{NAMES[0].upper()}:443") == {200} and statuses(other_console, *NAMES) == {421}
 
 
 # ---- an operator's word ----
@@ -252,13 +252,16 @@ def fence_of(console, lease):
     return case["fence"]
 
 
-def test_without_a_token_the_console_only_shows(showing, console):
-    answer = showing.resolve("f1")
-    assert answer.status == 403 and answer.json["error"] == "read_only"
-    page = showing.ask("/stuck").text
-    assert re.search(r"leasectl resolve cleanup/f1 --fence \d+ --done", re.sub("<[^>]*>", "", page))
-    assert page.count("<button") == page.count('<button class="copy"') and "<dialog" not in page
-    assert "<dialog" in console.ask("/stuck").text
+def test_nothing_is_shown_without_the_token(console, other_console, description):
+    reports = [path for path, methods in description["paths"].items() if "get" in methods]
+    foreign = console.cookie.partition("=")[0] + "=" + other_console.cookie.partition("=")[2]
+    for path in (*PAGES, "/job?kind=settlement&job=pay", *reports, "/api/v1/openapi.json"):
+        for headers in ({"Cookie": ""}, {"Cookie": foreign}, {"Cookie": "", "Authorization": f"Bearer {other_console.token}"}):
+            answer = console.ask(path, headers=headers)
+            assert (answer.status, answer.headers["Referrer-Policy"]) == (401, "no-referrer"), path
+            assert "settlement" not in answer.text
+    assert console.ask("/api/v1/leases", headers={"Cookie": "", "Authorization": f"Bearer {TOKEN}"}).json
+    assert console.ask("/login", "POST", body=f"token={other_console.token}").status == 401
 
 
 @pytest.mark.parametrize("token", [None, "", "correct horse battery stapl", "correct horse battery staples"])
@@ -368,13 +371,13 @@ def test_a_browser_that_reads_nothing_keeps_nobody_waiting(console, stage):
         peer.close()
 
 
-def test_actions_and_payloads_need_the_token(console, showing, stage):
+def test_actions_and_payloads_need_the_token(console, other_console, stage):
     stage.ask("delivery", "request", "private", {"payload": {"card": "canary"}})
     lease, token = {"kind": "delivery", "lease": "private"}, {"Authorization": f"Bearer {TOKEN}"}
     who = json.dumps({"actor": "ann", "reason": "test"})
     for path in ("/lease", "/api/v1/lease", "/api/v1/timeline", "/api/v1/payload"):
         assert "canary" not in console.ask(path, **lease).text
-    assert showing.ask("/api/v1/payload", headers=token, **lease).status == 403
+    assert other_console.ask("/api/v1/payload", headers=token, **lease).status == 401
     assert console.ask("/api/v1/payload", headers=token, **lease).json == [{"payload": {"card": "canary"}}]
     for action in ("retry", "cancel", "dismiss", "retire", "pause", "resume", "retry-matching", "cancel-matching", "dismiss-matching"):
         assert console.ask(f"/api/v1/{action}", "POST", {}, who, **lease).status == 401

@@ -128,6 +128,7 @@ def console(stage):
 @pytest.fixture(scope="module")
 def browser(stage):
     with contextlib.closing(Browser(stage.place.folder)) as browser:
+        Console(stage.coordinator).log_in(browser)
         yield browser
 
 
@@ -231,7 +232,7 @@ def test_page_of_a_transfer__has_its_state_and_its_own_remedy(browser, console):
     browser.open(console.url("/lease?kind=delivery&lease=fees/2026-04/2"))
     assert browser.text("#transfer h2") == "Refused, and not paid"
     assert "leasectl retry delivery/fees/2026-04/2 --actor" in browser.text("#transfer")
-    assert "7654" not in browser.text("main") and "Show amount" not in browser.text("main")
+    assert "7654" not in browser.text("main") and "Show amount" in browser.text("main")
     browser.open(console.url("/lease?kind=delivery&lease=fees/2026-04/1"))
     assert browser.text("#transfer h2") == "Paid" and not browser.all("#transfer .choices")
 

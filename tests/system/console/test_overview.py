@@ -95,6 +95,7 @@ def console(stage):
 @pytest.fixture(scope="module")
 def browser(stage):
     with contextlib.closing(Browser(stage.place.folder)) as browser:
+        Console(stage.coordinator).log_in(browser)
         yield browser
 
 
