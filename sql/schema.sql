@@ -494,6 +494,7 @@ CREATE TABLE lease.kind (
   pause_cause text,   -- restore, while only leasectl outbox restored has asked for the pause
   rate_per_minute integer,   -- pool with a rate: the most items granted in any minute.
   outbox_left_at timestamp with time zone,   -- When outbox_of was last cleared. No earlier forwarder is missed.
+  overdue_after_ms bigint NOT NULL DEFAULT 43200000,   -- A grant that is still renewed after this long is reported. 0: never.
   CONSTRAINT backoff_within_maximum CHECK (backoff_base_ms <= backoff_max_ms AND backoff_max_ms <= 86400000),
   CONSTRAINT brakes_admit_work CHECK (rate > 0 AND budget > 0 AND brake_after >= 0),
   CONSTRAINT budget_has_interval CHECK (budget_ms >= 1000 AND budget_ms <= '2592000000'::bigint),

@@ -173,8 +173,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.run }} is overdue'
-          description: A job or a recurring run has not succeeded as often as it is expected to. It fails, hangs or is no longer started.
-          runbook: '"leasectl jobs" shows its last success. Check its scheduler, or use "leasectl retire" if the job is gone for good.'
+          description: A job or a recurring run has not succeeded as often as it is expected to. It fails, hangs or is no longer started. Or a run or an item has been held for longer than its kind's overdue_after.
+          runbook: '"leasectl stuck" says which. Check its scheduler or its holder, or use "leasectl retire" if the job is gone for good.'
       - alert: LeaseholdPeriodBlocked
         expr: (label_replace(max by (run) (lease_run_problem{problem="blocked"}), "kind", "$1", "run", "([^/]*)/.*") or vector(0)) > 0
         labels: {severity: warning}

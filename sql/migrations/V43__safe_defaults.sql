@@ -10,4 +10,7 @@ DROP FUNCTION IF EXISTS lease.names_to_rebuild(text, text, text, int);
 
 DROP FUNCTION IF EXISTS lease.with_older_ending(lease.transfer_payment, lease.lease, text, int);
 
+ALTER TABLE lease.kind ADD COLUMN overdue_after_ms bigint NOT NULL DEFAULT 43200000;
+COMMENT ON COLUMN lease.kind.overdue_after_ms IS 'A grant that is still renewed after this long is reported. 0: never.';
+
 RESET ROLE;

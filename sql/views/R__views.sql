@@ -7,7 +7,7 @@ CREATE OR REPLACE VIEW lease.kinds AS
          is_paused, bundle_max, max_held, capped_after, rerun IS TRUE AS rerun, rate, budget, budget_ms,
          coalesce(brake_after, CASE WHEN bundle_max IS NULL THEN 0 ELSE 10 END) AS brake_after, outbox_of, pause_cause,
          greatest(statement_timestamp() - keep_final, (SELECT p.ended_at FROM lease.purged_generation p WHERE p.kind = k.kind)) AS kept_from,
-         CASE WHEN rate IS NOT NULL THEN rate_per_minute END AS rate_per_minute
+         CASE WHEN rate IS NOT NULL THEN rate_per_minute END AS rate_per_minute, overdue_after_ms
     FROM lease.kind k;
 
 CREATE OR REPLACE VIEW lease.brakes AS
@@ -100,7 +100,18 @@ CREATE OR REPLACE VIEW lease.open_cases AS
     JOIN lease.kind k ON k.kind = l.kind
    WHERE l.condition = 'unfenced' OR k.mode = 'run' AND NOT k.by_operators AND (l.condition = 'lapsed' OR l.state = 'free');
 
--- The same with what is known of them. renewed_at: by a command of its own; a renewal of many at once leaves no row. last_*: the newest row that the
+-- Grants that are still renewed after their kind's overdue_after_ms, as that of a script which hangs. A hold is never renewed.
+-- A job's period is left out, because its client stops renewing when its chunks stop, and its calendar says when it is late.
+CREATE OR REPLACE VIEW lease.overdue_grants AS
+  SELECT l.kind, l.lease, k.mode, l.holder, l.fence, l.since, k.overdue_after_ms
+    FROM lease.kind k JOIN lease.lease l ON l.state = 'held' AND l.kind = k.kind
+   WHERE k.overdue_after_ms > 0 AND l.since < statement_timestamp() - k.overdue_after_ms * interval '1 ms'
+     AND l.claim_id IS NOT NULL AND l.lease_until > greatest(statement_timestamp(), l.since + l.ttl_ms * interval '1 ms')
+     AND (l.health).job IS NULL;
+COMMENT ON VIEW lease.overdue_grants IS 'Runs and items that have been held for longer than is normal for their kind.';
+GRANT SELECT ON lease.overdue_grants TO lease_coordinator, lease_reader;
+
+-- The open cases with what is known of them. renewed_at: by a command of its own; a renewal of many at once leaves no row. last_*: the newest row that the
 -- journal still has. file_id: the file that lease-worker would delete. path: as an imported table had it; no worker reads it.
 CREATE OR REPLACE VIEW lease.cases AS
   SELECT l.kind, l.lease, l.what, l.holder, l.claimed_at, l.fence, l.claim_id, l.lease_until, l.remaining_ms, l.attempt, l.step,

@@ -23,6 +23,11 @@ CREATE OR REPLACE VIEW lease.watched_state AS
                      FROM (SELECT kind, lease, problem, progress, since,
                                   row_number() OVER (PARTITION BY problem, kind, coalesce(job, lease) ORDER BY since) AS of_job
                              FROM (SELECT DISTINCT kind, lease, job, problem, progress, since FROM lease.run_problems
+                                   UNION ALL   -- An item's name may be a file's or a payee's, and /metrics needs no login.
+                                   SELECT kind, CASE mode WHEN 'run' THEN lease ELSE '*' END, NULL, 'overdue', NULL, min(since)
+                                     FROM lease.overdue_grants g
+                                    WHERE NOT EXISTS (SELECT FROM lease.jobs j WHERE j.kind = g.kind AND j.lease = g.lease AND j.is_overdue)
+                                    GROUP BY 1, 2
                                    UNION ALL SELECT kind, lease, NULL, 'unsent', NULL, since FROM lease.unsent_periods) every) r) p
      WHERE no <= 100 ORDER BY no LIMIT 500
   )

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from rules import command, moment, start
+from rules import claim, command, moment, start
 
 pytestmark = pytest.mark.default
 
@@ -21,6 +21,11 @@ def night(**fields):
 
 def jobs(lane, columns="failures"):
     return lane.query(f"SELECT {columns} FROM lease.jobs")
+
+
+def overdue_series(lane):
+    query = "SELECT first_label FROM lease.watched_state WHERE metric = 'lease_run_problem' AND second_label = 'overdue'"
+    return [run for (run,) in lane.query(query)]
 
 
 def metric(lane, name, kind="settlement"):
@@ -64,6 +69,41 @@ def test_overdue__until_a_success_or_a_retire(lane):
         lane.decide(cure())
         assert metric(lane, "lease_runs_overdue") == 0
     assert jobs(lane) == []
+
+
+@pytest.mark.parametrize(
+    ("fields", "hours", "limit_hours", "is_reported"),
+    [
+        ({}, 13, 12, True),
+        ({"expect_every_ms": 1}, 13, 12, True),
+        ({}, 11, 12, False),
+        ({}, 13, 24, False),
+        ({}, 1000, 0, False),
+        ({"job": "night"}, 13, 12, False),
+    ],
+)
+def test_run_that_is_still_renewed__is_overdue_after_the_time_of_its_kind(lane, fields, hours, limit_hours, is_reported):
+    if limit_hours != 12:
+        lane.query("UPDATE lease.kind SET overdue_after_ms = %s", (limit_hours * 3600_000,))
+    lane.grant_of(night(ttl=600_000, **fields))
+    lane.query("UPDATE lease.lease SET since = since - %s * interval '1 h'", (hours,))
+    assert overdue_series(lane) == ["settlement/night"] * is_reported
+
+
+def test_item_that_is_still_renewed__is_overdue_without_its_name_in_the_metrics(lane):
+    lane.decide(*(command("cleanup", "request", name) for name in ("a.pdf", "b.pdf")), claim("w", 2))
+    lane.query("UPDATE lease.lease SET since = since - interval '13 h'")
+    assert lane.query("SELECT lease FROM lease.overdue_grants ORDER BY 1") == [("a.pdf",), ("b.pdf",)]
+    assert overdue_series(lane) == ["cleanup/*"]
+
+
+def test_hold_of_a_day__is_not_overdue(lane):
+    lane.grant_of(start("disk", kind="maintenance", ttl=DAY * 1000, payload='{"reason": "a repair"}'))
+    lane.query(
+        "UPDATE lease.lease SET since = since - t, lease_until = lease_until - t, check_at = check_at - t"
+        " FROM (VALUES (interval '13 h')) v (t)"
+    )
+    assert overdue_series(lane) == []
 
 
 @pytest.mark.parametrize("ending", ["finish", "release"])

@@ -18,6 +18,7 @@ static const struct argument_option options[] = {
     {"ttl", 0, "DURATION", "TTL of a grant that names none (initially 30s)"},
     {"ttl-max", 0, "DURATION", "the longest TTL allowed, up to 1d (initially 1h)"},
     {"keep", 0, "DURATION", "retention of ended leases (initially 30d)"},
+    {"overdue-after", 0, "DURATION", "report work that is held for longer; 0 for never (initially 12h)"},
     {"max-held", 0, "N", "the most items or runs held at once; 0 for no cap (initially)"},
     {"rerun", 0, "[false]", "pool: a request with `again` for an item in progress runs it once more"},
     {"attempts", 0, "N", "pool: attempts before an item is dead (initially 5)"},
@@ -45,6 +46,7 @@ static const struct setting {
     {"ttl", "ttl_ms", MILLISECONDS, NULL},
     {"ttl-max", "ttl_max_ms", MILLISECONDS, NULL},
     {"keep", "keep_final", INTERVAL, NULL},
+    {"overdue-after", "overdue_after_ms", MILLISECONDS, NULL},
     {"max-held", "max_held", CAP, NULL},
     {"rerun", "rerun", FLAG, "pool"},
     {"attempts", "attempts_max", NUMBER, "pool"},
@@ -103,6 +105,7 @@ static const struct output_column kind_settings_columns[] = {
     {"brake_after", "BRAKE AFTER", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
     {"outbox_of", "OUTBOX OF", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
     {"rate_per_minute", "RATE PER MINUTE", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
+    {"overdue_after_ms", "OVERDUE AFTER", OUTPUT_DURATION, OUTPUT_ONLY_JSON},
 };
 
 struct change {

@@ -5,6 +5,7 @@ import re
 import shlex
 import signal
 import sys
+import urllib.request
 from pathlib import Path
 
 import psycopg2

@@ -21,6 +21,7 @@ OF_ANY_KIND = {
     "ttl": ("10s", "20s"),
     "ttl_max": ("2h", "3h"),
     "keep": ("500d", "600d"),
+    "overdue_after": ("0", "2d"),
     "max_held": ("3", "4"),
 }
 OF_POOLS = OF_ANY_KIND | {

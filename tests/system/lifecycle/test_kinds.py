@@ -81,6 +81,7 @@ def test_kind__settings_are_stored_or_refused_with_the_cause(bare_place):
         "budget": 900,
         "budget_ms": 600000,
         "brake_after": 10,
+        "overdue_after_ms": 12 * 3600000,
         "require_guarded": False,
         "rerun": False,
         "summary": "it's",

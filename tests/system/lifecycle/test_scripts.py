@@ -2,6 +2,7 @@
 
 import os
 import pty
+import shlex
 import signal
 import subprocess
 
@@ -339,3 +340,26 @@ def test_work__timeout_fails_the_attempt_and_goes_on(stage, start):
     start("work", "single", "--timeout", "2s", "--", "sh", "-c", script)
     eventually(lambda: (lease(stage, "hangs"), lease(stage, "healthy")) == (("dead",), ("finished",)))
     assert events(stage, "hangs", "failed") == ["the command exceeded --timeout"]
+
+
+def test_a_script_that_hangs_is_reported_until_a_printed_command_is_run(stage, ctl, start):
+    def overdue():
+        rows = ctl("stuck", "--problem", "overdue", "-o", "json").check(YES).json
+        return {row["subject"]: row["choices"] for row in rows if row["subject"].endswith("/hangs")}
+
+    def follow(choice):
+        ctl(*shlex.split(choice["command"])[1:]).check(YES)
+
+    stage.ask("single", "request", "hangs", {})
+    run, work = (start(*words, "--", "sleep", 300) for words in (("run", "hangs"), ("work", "single")))
+    held = "lease = 'hangs' AND state = 'held'"
+    eventually(lambda: stage.place.database.value(f"SELECT count(*) FROM lease.lease WHERE {held}") == 2, 60)
+    assert overdue() == {}
+    stage.place.database.query(f"UPDATE lease.lease SET since = since - interval '2 days' WHERE {held}")
+    choices = overdue()
+    assert (run.poll(), work.poll()) == (None, None)
+    follow(choices["single/hangs"][2])
+    assert list(overdue()) == ["maintenance/hangs"]
+    follow(choices["maintenance/hangs"][1])
+    assert (run.wait(60), overdue()) == (LOST, {})
+    ctl("cancel", "single/hangs", "--actor", "ann", "--reason", "a test").check(YES)

@@ -8,6 +8,7 @@ SELECT CASE WHEN s.word = k.kind AND s.word <> 'kind' THEN s.word ELSE s.word ||
          ('ttl_max', k.ttl_max_ms || 'ms', '3600000ms'),
          ('keep', CASE WHEN x.keep_s % 86400 = 0 THEN x.keep_s / 86400 || 'd' ELSE x.keep_s || 's' END,
           CASE s.word WHEN 'transfers' THEN '400d' ELSE '30d' END),
+         ('overdue_after', k.overdue_after_ms || 'ms', '43200000ms'),
          ('max_held', k.max_held::text, NULL),
          ('require_guarded', k.require_guarded::text, 'false'),
          ('rerun', k.rerun::text, 'false'),

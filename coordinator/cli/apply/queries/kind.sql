@@ -5,7 +5,8 @@ WITH kind AS (
   SELECT k.*, to_jsonb(k) AS present, $2::text::jsonb AS declared, s.declared AS earlier, s.replaced,
          '{"summary": "", "ttl_ms": 30000, "ttl_max_ms": 3600000, "keep_final": "30 days", "max_held": null, "rerun": false,
            "attempts_max": 5, "backoff_base_ms": 1000, "backoff_max_ms": 300000, "rate": null, "budget": null, "budget_ms": 3600000,
-           "rate_per_minute": null, "covers": null, "outbox_of": null, "finish_after": null, "require_guarded": false}'::jsonb
+           "rate_per_minute": null, "covers": null, "outbox_of": null, "finish_after": null, "require_guarded": false,
+           "overdue_after_ms": 43200000}'::jsonb
          || CASE WHEN k.bundle_max IS NULL AND NOT $2::text::jsonb ? 'bundle_max' THEN '{"bundle_max": null, "brake_after": 0}'
                  ELSE '{"bundle_max": 1, "brake_after": 10}' END::jsonb AS initial   -- bundles cannot be turned off
     FROM lease.kinds k LEFT JOIN lease.kind_setups s ON s.kind = k.kind AND s.application = $4::text
