@@ -323,6 +323,7 @@ struct lease_run_options {
     const char *const *pinned; /* "<type>": the holder will pin these resources in its own database, see THE BASIS; at most 100 */
     size_t pinned_count;
     uint64_t expect_every_ms; /* report the name as overdue unless it finishes this often; 0 keeps what was said before */
+    bool allow_unguarded;     /* start even if a type that a set-up file guards is not among `pinned` */
 };
 LEASE_API void lease_run_options_init_sized(struct lease_run_options *options, size_t size);
 static inline void lease_run_options_init(struct lease_run_options *options) {

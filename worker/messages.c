@@ -54,6 +54,8 @@ void messages_write_start(struct buf *data, const struct messages_start *start) 
         buf_appendf(data, ",\"expect_every_ms\":%" PRIu64, start->expect_every_ms);
     if (start->require_guarded)
         buf_append_text(data, ",\"require_guarded\":true");
+    else if (start->allow_unguarded)
+        buf_append_text(data, ",\"require_guarded\":false");
     if (start->more)
         buf_append_text(data, ",\"more\":true");
     put_texts(data, "tables", start->tables, start->table_count);

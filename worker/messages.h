@@ -30,7 +30,7 @@ struct messages_start {
     size_t table_count;
     const char *const *pinned;
     size_t pinned_count;
-    bool again, recurring, afresh, require_guarded;
+    bool again, recurring, afresh, require_guarded, allow_unguarded;
     uint64_t min_hold_ms, expect_every_ms;
 };
 void messages_write_start(struct buf *data, const struct messages_start *start);

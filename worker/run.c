@@ -144,6 +144,7 @@ static void write_start(struct buf *data, const struct lease_run *run, const str
         .holder = link_holder(run->client->link), .ttl_ms = run->ttl_ms, .payload = options->payload,
         .resources = options->resources, .resource_count = run->is_covering ? 0 : options->resource_count,
         .again = options->again, .min_hold_ms = options->min_hold_ms, .require_guarded = options->require_guarded,
+        .allow_unguarded = options->allow_unguarded,
         .recurring = options->recurring, .afresh = options->afresh, .pinned = options->pinned, .pinned_count = options->pinned_count,
         .expect_every_ms = options->expect_every_ms, .more = run->is_covering, .tables = options->tables, .table_count = options->table_count};
     messages_write_start(data, &what);

@@ -73,6 +73,8 @@ void history_note_file(struct plan *plan) {
     if (forwarder != NULL)
         history_note(plan, NULL, HISTORY_FORWARDER, forwarder);
     for (const struct setup_section *section = file->sections; section < file->sections + file->count; section++) {
+        if (section->type == SETUP_GUARD)
+            history_note(plan, NULL, HISTORY_GUARDED_TYPE, section->name);
         if (section->type == SETUP_TRANSFERS)
             history_note(plan, NULL, HISTORY_TRANSFERS, section->name);
         for (size_t i = 0; i < section->entry_count; i++)

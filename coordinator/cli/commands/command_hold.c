@@ -54,6 +54,7 @@ static bool compose_start(struct compose *compose, const struct arguments *argum
     bool is_ok = (document_set_text(compose->data, "holder", actor) || error_set(error, ERROR_REJECT, "usage", "--actor is not UTF-8")) &&
                  document_set_json(compose->data, "resources", buf_text(&resources), error) &&
                  document_set_json(compose->data, "payload", buf_text(&payload), error) &&
+                 (!arguments_has(arguments, "force") || document_set_json(compose->data, "require_guarded", "false", error)) &&
                  set_numbers(compose->data, arguments, error);
     buf_release(&resources);
     buf_release(&payload);

@@ -290,6 +290,12 @@ static bool explain_transfer(struct cli *cli, const char *reason) {
     return true;
 }
 
+/* The only composed start is that of a hold. */
+static void explain_unguarded(struct cli *cli, const char *reason) {
+    if (reason != NULL && strcmp(reason, "not_guarded") == 0)
+        cli_note(cli, "a hold blocks no edit in the application's database. To keep out only other runs, add --force");
+}
+
 static bool take_result(struct send *send, const struct watch_record *record) {
     enum lease_outcome outcome = LEASE_OUTCOME_COUNT;
     const char *name = document_text(record->value, "outcome"), *lease = document_text(record->value, "lease");
@@ -308,6 +314,8 @@ static bool take_result(struct send *send, const struct watch_record *record) {
     show_record(send, record);
     if (send->is_composed && !explain_transfer(send->cli, document_text(record->value, "reason")) && outcome == LEASE_OUTCOME_OUT_OF_STEP)
         explain_out_of_step(send, record->value);
+    if (send->is_composed)
+        explain_unguarded(send->cli, document_text(record->value, "reason"));
     if (send->ret_had_holder != NULL)
         *send->ret_had_holder = document_text(record->value, "holder") != NULL;
     send->is_answered = true;

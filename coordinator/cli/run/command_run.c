@@ -1,5 +1,6 @@
 /* leasectl run: one command under one lease. Without --once, every invocation is a generation of its own. */
 #include "common/clock.h"
+#include "coordinator/cli/appdb/app_db.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/run/holder.h"
 #include "coordinator/cli/run/run_basis.h"
@@ -15,6 +16,7 @@ enum { WAIT_DEFAULT_MS = 30000, UNGUARDED_WAIT_MS = 2000 };
 static const struct argument_option options[] = {
     {"resource", 0, "TYPE/ID", "also cover this resource; repeatable"},
     {"require-guarded", 0, NULL, "do not run unless a guard protects every resource"},
+    {"allow-unguarded", 0, NULL, "run without pinning rows that a set-up file guards, which can then be edited"},
     RUN_BASIS_WATCH_OPTION,
     {"once", 0, NULL, "do not run if the name has ended; a failed run can be repeated"},
     {"afresh", 0, NULL, "the command redoes the work of earlier attempts, so edits before it do not count"},
@@ -73,6 +75,8 @@ static bool read_options(struct job *job, const char *name, struct error *error)
                          (int)(LEASE_DELAY_MS_MAX / 86400000));
     if (min_hold_ms > 0 && arguments_has(arguments, "once"))
         return error_set(error, ERROR_REJECT, "usage", "--min-hold is for recurring jobs; omit it with --once");
+    if (arguments_has(arguments, "require-guarded") && arguments_has(arguments, "allow-unguarded"))
+        return error_set(error, ERROR_REJECT, "usage", "give only one of --require-guarded and --allow-unguarded");
     job->wait_ms = (unsigned)wait_ms;
     lease_run_options_init(&job->start);
     job->start.lease = name;
@@ -80,6 +84,7 @@ static bool read_options(struct job *job, const char *name, struct error *error)
     job->start.afresh = arguments_has(arguments, "afresh");
     job->start.recurring = !arguments_has(arguments, "once");
     job->start.require_guarded = arguments_has(arguments, "require-guarded");
+    job->start.allow_unguarded = arguments_has(arguments, "allow-unguarded");
     job->start.min_hold_ms = (uint64_t)min_hold_ms;
     job->start.line_ms = (unsigned)line_ms;
     job->start.resources = job->resources;
@@ -162,6 +167,9 @@ static enum cli_exit explain_refusal(const struct job *job) {
         advice = "the kind's --max-held is reached: use --line to queue";
     else if (is(answer->reason, "ttl_above_maximum"))
         advice = "lower --ttl to the maximum that 'leasectl kind ls' shows";
+    else if (is(answer->reason, "not_guarded") && !job->start.require_guarded)
+        advice = "a --resource is guarded in the application's database, so name that database: " APP_DB_ADVICE
+                 ". To keep out only other runs, add --allow-unguarded";
     else if (is(answer->outcome, "unknown") || is(answer->reason, "not_guarded"))
         advice = "check that each --resource names a row of a guarded table; 'leasectl guard ls' lists the types";
     struct buf text = BUF_INIT;
@@ -347,7 +355,7 @@ static enum cli_exit run_job(struct job *job, const char *kind, const char *name
     client.margin_ms = job->holder.margin_ms;
     switch (lease_client_new(&client, &job->client, &job->failure) ? start(job) : LEASE_FAILED) {
     case LEASE_ACCEPTED:
-        if (job->start.resource_count > 0 && !job->start.require_guarded)
+        if (job->start.resource_count > 0 && !job->start.require_guarded && !job->start.allow_unguarded)
             warn_of_unguarded(job);
         return execute(job);
     case LEASE_REFUSED:

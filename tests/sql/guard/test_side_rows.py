@@ -270,6 +270,25 @@ def test_coverage__a_misspelled_type_is_reported_or_refused(labelled, lane):
     assert result(lane, start("s", resources=names)) == {"outcome": "granted", **unguarded}
 
 
+@pytest.mark.default
+@pytest.mark.parametrize(
+    ("resource", "fields", "outcome"),
+    [
+        ("seller/1", {}, "unknown"),
+        ("seller/1", {"pinned": ["seller"]}, "granted"),
+        ("seller/1", {"require_guarded": False}, "granted"),
+        ("seller-report/1", {}, "granted"),
+    ],
+)
+def test_coverage__a_type_that_a_set_up_file_guards_needs_its_pin(lane, resource, fields, outcome):
+    entries = '["login application ann", "guarded_type application seller"]'
+    lane.query("INSERT INTO lease.setup VALUES ('shop', 'db', %s) ON CONFLICT DO NOTHING", (entries,))
+    assert lane.outcomes(start("r", resources=[resource], **fields)) == outcome
+    if outcome == "granted":
+        grant = lane.grant_of(start("in parts", more=True, **fields))
+        assert lane.outcomes(grant.says("cover", resources=["seller/2"])) == ("covered" if fields else "unknown")
+
+
 def test_coverage__the_requirement_binds_kinds_and_the_covers_of_a_queued_start(labelled, lane):
     lane.query("UPDATE lease.kind SET require_guarded = true")
     assert lane.apply(start("r", resources=["typo/1"])).outcome == "unknown"

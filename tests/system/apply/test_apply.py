@@ -47,6 +47,17 @@ def test_first_run__needs_at_most_one_script_and_the_second_changes_nothing(plac
     )
 
 
+def test_run_over_a_guarded_type__needs_the_database_or_the_choice_to_go_without(place, application):
+    application.set_up(place)
+    ctl, resource = Leasectl.of(place), ("--resource", "contract/1")
+    assert "set LEASE_APP_DATABASE_FILE" in ctl("run", "a", *resource, "--", "true").check(DATA).err
+    ctl("run", "a", *resource, "--", "true", LEASE_APP_DATABASE=application.user.url).check(YES)
+    ctl("run", "a", *resource, "--allow-unguarded", "--", "true").check(YES)
+    ctl("run", "a", "--resource", "report/daily", "--", "true").check(YES)
+    assert "add --force" in ctl("hold", "contract/1", "--for", "1s", *WHO).check(NO).err
+    ctl("hold", "contract/1", "--for", "1s", "--force", *WHO).check(YES)
+
+
 def test_restricted_login__gets_everything_that_it_lacks_in_one_script(place, application):
     application.edit("[files", "[fenced statement]\n\n[files")
     done = application.apply(place, by=application.user).check(PERMISSION)

@@ -125,7 +125,7 @@ class Client:
         min_hold: float | None = None,
         expect_every: float | None = None,
         scheduled: bool = False,
-        require_guarded: bool = False,
+        require_guarded: bool | None = None,
         database: DatabaseSource = None,
         watch: Watches = None,
         compare_sparingly: bool = False,
@@ -143,11 +143,13 @@ class Client:
         `scheduled` says that no person sees a refusal, so that `leasectl stuck` lists it.
         `database` has the guarded rows: a Django alias, a SQLAlchemy engine or a function that opens a connection.
         Without one, Django's default database is used if it has a guard of one of the resources. False prevents that.
+        A start is refused if it cannot pin a type that a set-up file guards. `require_guarded=False` allows that, and
+        True refuses every type without a guard.
         `watch` is a query, a Watch or a list of them, whose results must not change. They are read before each
         commit, or with `compare_sparingly` before the first, at the finish, and for a tenth of the time in between.
         The lease is renewed until the run ends or `timeout` seconds pass without a `check`.
         """
-        data = fields(payload=check_payload(payload), again=again or None, require_guarded=require_guarded or None)
+        data = fields(payload=check_payload(payload), again=again or None, require_guarded=require_guarded)
         data |= fields(min_hold_ms=millis(min_hold), recurring=(again and not resume) or None, afresh=afresh or None)
         data |= fields(expect_every_ms=millis(expect_every), scheduled=scheduled or None)
         terms, source = Terms(ttl, timeout, on_lost), self._database if database is None else database

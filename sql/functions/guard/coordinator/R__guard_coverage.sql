@@ -49,7 +49,31 @@ LANGUAGE sql STABLE AS $$
    LIMIT 1
 $$;
 
+-- Says why the names need a pin that the holder has not promised, or returns NULL. `leasectl apply` has recorded which types
+-- are guarded in an application's database. Any other type may be a plain name.
+CREATE OR REPLACE FUNCTION lease.describe_missing_pin(p_names text[], p_pinned text[]) RETURNS text
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  v_type text;
+  v_application text;
+BEGIN
+  FOR v_type, v_application IN
+    SELECT DISTINCT split_part(e.entry, ' ', 3), s.application FROM lease.setup s, jsonb_array_elements_text(s.entries) e (entry)
+     WHERE starts_with(e.entry, 'guarded_type ') AND split_part(e.entry, ' ', 3) <> ALL (coalesce(p_pinned, '{}'))
+  LOOP
+    IF EXISTS (SELECT FROM unnest(p_names) n WHERE starts_with(n, v_type || '/'))
+       AND NOT EXISTS (SELECT FROM lease.guarded g WHERE g.type = v_type) THEN
+      RETURN format('%s is guarded in the database of %s, but this run pins nothing there, so its rows could be edited. Give the run '
+                    'that database. To keep out only other runs, set require_guarded to false, or allowUnguarded in @Leased',
+                    v_type, v_application);
+    END IF;
+  END LOOP;
+  RETURN NULL;
+END
+$$;
+
 -- Refuses a start or cover that asks for protection which no guard gives. The holder answers for the p_pinned types.
+-- If p_is_required is NULL, the holder has not chosen, and only the types that an application has guarded need protection.
 CREATE OR REPLACE FUNCTION lease.check_coverage(c lease.input, p_is_required boolean, p_pinned text[], p_batch lease.batch)
 RETURNS lease.taking LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -65,6 +89,14 @@ BEGIN
     t.reason := 'not_guarded';
     t.detail := concat('no table is guarded as ', t.unguarded_types[1],
                        '; the nearest guarded type is ' || lease.nearest_guarded_type(t.unguarded_types[1]));
+    RETURN t;
+  END IF;
+  IF p_is_required IS NULL THEN
+    t.detail := lease.describe_missing_pin(v_names, p_pinned);
+  END IF;
+  IF t.detail IS NOT NULL THEN
+    t.refusal := 'unknown';
+    t.reason := 'not_guarded';
     RETURN t;
   END IF;
   FOR v_type IN SELECT left(u, -2) FROM unnest(v_names) u WHERE lease.is_whole_type(u) AND u = ANY (c.resources) LOOP

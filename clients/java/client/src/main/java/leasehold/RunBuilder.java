@@ -166,9 +166,12 @@ public final class RunBuilder {
         return this;
     }
 
-    /** Refuses the start unless every resource belongs to a guarded table. */
+    /**
+     * With true, refuses the start unless every resource belongs to a guarded table. With false, accepts any resource.
+     * Without this call, the start is refused only if it cannot pin a type that a set-up file guards.
+     */
     public RunBuilder requireGuarded(boolean required) {
-        Wire.flag(options, "require_guarded", required);
+        options.put("require_guarded", required);
         return this;
     }
 

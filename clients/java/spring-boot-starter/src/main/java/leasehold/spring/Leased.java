@@ -64,6 +64,9 @@ public @interface Leased {
 
     boolean requireGuarded() default false;
 
+    /** Runs even if it cannot pin a type that a set-up file guards. Those rows can then be edited during the run. */
+    boolean allowUnguarded() default false;
+
     String waitUpTo() default "0s";
 
     String ttl() default "30s";

@@ -129,11 +129,14 @@ final class LeasedInterceptor implements MethodInterceptor {
                 : attributes.evaluate(leased.name()).toString();
         RunBuilder run = beans.getBean(Leasehold.class).run(beans.resolveEmbeddedValue(leased.kind()), name)
                 .again(leased.again() || isUnnamed || isScheduled(method) && !leased.name().contains("#{"))
-                .resume(leased.resume()).requireGuarded(leased.requireGuarded()).afresh(leased.afresh())
+                .resume(leased.resume()).afresh(leased.afresh())
                 .transactional(leased.transactional() || isOneTransaction(method, call))
                 .scheduled(isScheduled(method)).waitUpTo(attributes.duration(leased.waitUpTo()))
                 .ttl(attributes.duration(leased.ttl())).timeout(attributes.duration(leased.timeout()))
                 .resources(attributes.names(leased.resources())).compareSparingly(leased.compareSparingly());
+        if (leased.requireGuarded() || leased.allowUnguarded()) {
+            run.requireGuarded(leased.requireGuarded());
+        }
         if (!leased.expectEvery().isEmpty()) {
             run.expectEvery(attributes.duration(leased.expectEvery()));
         }
