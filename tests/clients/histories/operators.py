@@ -53,7 +53,7 @@ class Operator:
         """Types the last choice that has the word."""
         commands = [shlex.split(choice["command"])[1:] for choice in problem["choices"]]
         words = next(words for words in reversed(commands) if word in words)
-        return self.deployment.ctl(*(self.deployment.app.url if one == "URL" else one for one in words), *more)
+        return self.deployment.ctl(*words, *more)
 
     # ---- the commands among a payee's events ----
 

@@ -219,7 +219,7 @@ class Year(JobHosts):
         else:
             assert code == "braked" or problem["command"].split()[1] in ("show", "jobs", "close", "cases"), problem
             return
-        words = [self.shop.url if word == "URL" else word for word in shlex.split(offered[taken])[1:]]
+        words = shlex.split(offered[taken])[1:]
         done = self.ctl(*words)
         if despite := re.search(r"add (--despite \S+),", done.err):
             done = self.ctl(*words, *despite[1].split())

@@ -133,7 +133,7 @@ class Month:
         self.run_advice(command)
 
     def run_advice(self, command):
-        self.ctl(*(self.app.url if one == "URL" else one for one in shlex.split(command)[1:])).check(YES)
+        self.ctl(*shlex.split(command)[1:]).check(YES)
 
 
 @pytest.fixture

@@ -59,7 +59,7 @@ class Installation:
     def adopt(self):
         """With the command that `stuck` gives."""
         problem = eventually(lambda: self.problems("not_adopted"), 60, "it is named")[0]
-        names = {"URL": self.app.url, "NAME": "ann", "TEXT": "installed anew"}
+        names = {"NAME": "ann", "TEXT": "installed anew"}
         self.ctl(*(names.get(word, word) for word in shlex.split(problem["choices"][0]["command"])[1:])).check(YES)
         assert self.problems("not_adopted") == []
 
@@ -444,9 +444,7 @@ def test_removal_and_a_new_set_up__pay_nothing_again(old, bank, client):
     assert old.place.ctl_json("stuck", ok=(YES, NO)) == []
 
     old.serve(old.app)
-    old.ctl(
-        *(old.app.url if word == "URL" else word for word in shlex.split(snippet("removal.md", "allow"))[1:])
-    ).check(YES)
+    old.ctl(*shlex.split(snippet("removal.md", "allow"))[1:]).check(YES)
     old.forward()
     payer.work("transfers", "no")
     assert pay("2026-06") == ("already_finished", "already_finished") and pay("2026-07") == ("finished", "finished")

@@ -130,7 +130,7 @@ def test_negative_payouts__have_their_own_advice_and_hide_no_closed_account(mont
     closed, negative = month.problems("transfer_refused")
     assert (closed["code"], negative["code"]) == ("transfer_refused", "amount_negative")
     command = shlex.split(closed["cause"].partition(", run leasectl ")[2])
-    (listed,) = month.ctl(*(month.app.url if one == "URL" else one for one in command), "-o", "json").json
+    (listed,) = month.ctl(*command, "-o", "json").json
     assert (listed["id"], listed["amount"], ACCOUNT in listed["detail"]) == (closed["subject"], "3", True)
     assert len(negative["choices"]) == 1
     month.follow(negative, "--paid-elsewhere")

@@ -227,7 +227,7 @@ def test_advice_for_a_period__has_whole_commands(place, application):
     (of_application,) = [row["advice"] for row in all_rows(place, application) if row["check"] == "foreign_rows"]
     assert of_application in [row.get("advice") for row in Leasectl.of(place)("doctor", "-o", "json").json]
     command = re.search(r"leasectl (close .*? TEXT)", of_application)[1]
-    place.ctl(*(application.owner.url if word == "URL" else word for word in shlex.split(command)))
+    place.ctl(*shlex.split(command), app_database=application.owner.url)
 
 
 @pytest.mark.parametrize("application", ["postgresql"], indirect=True)

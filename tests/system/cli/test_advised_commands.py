@@ -3,6 +3,7 @@
 import functools
 import re
 import shlex
+import subprocess
 import tomllib
 
 import pytest
@@ -32,20 +33,29 @@ def nowhere():
 
 @pytest.fixture(scope="module")
 def ctl(build, nowhere):
-    return Leasectl(f"{build}/coordinator/cli/leasectl", database=nowhere)
+    return Leasectl(f"{build}/coordinator/cli/leasectl", database=nowhere, app_database=nowhere)
 
 
 def read(name):
     return tomllib.loads((ROOT / f"findings/{name}.toml").read_text(encoding="utf-8"))
 
 
-def test_whole_commands__lack_nothing(ctl, nowhere):
+def test_whole_commands__lack_nothing(ctl):
     """A missing option is found before the missing server is."""
     commands = {choice["command"].format(**HOLES) for choice in read("choices").values()}
     commands |= {problem["list"] for problem in read("problems").values() if "leasectl " in problem.get("list", "")}
     for command in sorted(commands):
-        done = ctl(*(nowhere if word == "URL" else word for word in shlex.split(command)[1:]))
+        done = ctl(*shlex.split(command)[1:])
         assert done.code != USAGE, done
+
+
+@pytest.mark.default
+def test_printed_commands__have_no_url_of_a_database():
+    """Its password would be in an argument, which every local user can read."""
+    paths = ("README.md", "docs", "findings", "coordinator", "sql", "clients", "deploy", "dev", "examples")
+    pattern = r"--(app-database|app-replica|output-database)[ =]([A-Z_]*URL|[a-z]+://)"
+    found = subprocess.run(["grep", "-rIE", "--", pattern, *paths], cwd=ROOT, capture_output=True, text=True, check=False)
+    assert (found.returncode, found.stdout) == (1, "")
 
 
 def test_commands_in_sentences__exist_with_their_options(ctl):

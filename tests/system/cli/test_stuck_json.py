@@ -171,8 +171,8 @@ def test_choices__are_whole_commands_and_say_what_they_destroy(reader):
         assert "destroys" in choice or not re.search("start-over|outbox allow|pg_drop|pg_terminate", command), choice
         if command.startswith("leasectl "):  # a missing option is found before the server is
             nowhere = "postgresql://nobody@127.0.0.1:1/shop"
-            words = [nowhere if word == "URL" else word for word in shlex.split(command)[1:]]
-            done = reader(*words, LEASE_BROKERS=None, LEASE_DATABASE=nowhere)
+            words = shlex.split(command)[1:]
+            done = reader(*words, LEASE_BROKERS=None, LEASE_DATABASE=nowhere, LEASE_APP_DATABASE=nowhere)
             assert done.code != USAGE, done
 
 
