@@ -1,7 +1,9 @@
-/* Who may ask the console. A program sends the token as a bearer token. A browser posts it once to /login, and gets a cookie.
+/* Who may ask the console. A program sends the token as a bearer token. A browser posts it once to /login, and gets a
+ * cookie.
  *
- * The cookie allows only reading, and does not reveal the token, because a browser sends it to every port of the host. It is
- * derived from the token, so it holds at each coordinator that has this token, and ends when the token is replaced. */
+ * The cookie allows only reading, and does not reveal the token, because a browser sends it to every port of the host.
+ * It is derived from the token, so it holds at each coordinator that has this token, and ends when the token is
+ * replaced. */
 #ifndef LEASE_CONSOLE_LOGIN_H
 #define LEASE_CONSOLE_LOGIN_H
 
@@ -25,7 +27,8 @@ struct login {
 /* `login` must be zeroed, and must not be moved afterwards. */
 void login_init(struct login *login, const char *token);
 
-/* Whether the request has the token itself, which actions and payloads need. No other site can make a browser send it. */
+/* Whether the request has the token itself, which actions and payloads need. No other site can make a browser send it.
+ */
 bool login_has_token(const struct login *login, const struct http_request *request);
 /* Whether it has the token or the cookie. */
 bool login_may_read(const struct login *login, const struct http_request *request);

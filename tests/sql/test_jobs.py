@@ -24,7 +24,9 @@ def jobs(lane, columns="failures"):
 
 
 def overdue_series(lane):
-    query = "SELECT first_label FROM lease.watched_state WHERE metric = 'lease_run_problem' AND second_label = 'overdue'"
+    query = (
+        "SELECT first_label FROM lease.watched_state WHERE metric = 'lease_run_problem' AND second_label = 'overdue'"
+    )
     return [run for (run,) in lane.query(query)]
 
 
@@ -82,7 +84,9 @@ def test_overdue__until_a_success_or_a_retire(lane):
         ({"job": "night"}, 13, 12, False),
     ],
 )
-def test_run_that_is_still_renewed__is_overdue_after_the_time_of_its_kind(lane, fields, hours, limit_hours, is_reported):
+def test_run_that_is_still_renewed__is_overdue_after_the_time_of_its_kind(
+    lane, fields, hours, limit_hours, is_reported
+):
     if limit_hours != 12:
         lane.query("UPDATE lease.kind SET overdue_after_ms = %s", (limit_hours * 3600_000,))
     lane.grant_of(night(ttl=600_000, **fields))

@@ -56,7 +56,9 @@ def test_difference__is_booked_only_by_a_dismissal_that_has_seen_it(lane, verb):
     attempt(lane, "fail", {"state": "sent", "amount": "70", "payment": 1}, code="differs")
     operate(lane, verb)
     assert lane.query("SELECT code FROM lease.dead_transfers") == [("differs",)]
-    assert operate(lane, "dismiss", seen=lane.value("SELECT lease.seen_token(%s, %s, NULL)", [KIND, NAME])) == "dismissed"
+    assert (
+        operate(lane, "dismiss", seen=lane.value("SELECT lease.seen_token(%s, %s, NULL)", [KIND, NAME])) == "dismissed"
+    )
     assert lane.query("SELECT code FROM lease.dead_transfers") == []
 
 

@@ -69,9 +69,13 @@ def test_program__overwrites_its_secrets(build, port, program, words):
 )
 def test_script__starts_again_without_its_secrets(tmp_path, script, words):
     """Both call readlink once their arguments are settled. Ours reports those."""
-    (tmp_path / "readlink").write_text(f"#!/bin/sh\ncat /proc/$PPID/cmdline > {tmp_path}/seen\nexec /bin/readlink \"$@\"\n")
+    (tmp_path / "readlink").write_text(
+        f'#!/bin/sh\ncat /proc/$PPID/cmdline > {tmp_path}/seen\nexec /bin/readlink "$@"\n'
+    )
     (tmp_path / "readlink").chmod(0o755)
     words = words.replace("URL", f"password={SECRET}").split()
-    subprocess.run([ROOT / script, *words], env={"PATH": f"{tmp_path}:{os.environ['PATH']}", "HOME": tmp_path}, check=True)
+    subprocess.run(
+        [ROOT / script, *words], env={"PATH": f"{tmp_path}:{os.environ['PATH']}", "HOME": tmp_path}, check=True
+    )
     arguments = (tmp_path / "seen").read_text()
     assert SECRET not in arguments and arguments.endswith("7\0")

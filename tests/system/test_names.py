@@ -221,7 +221,12 @@ def test_the_console_links_to_and_resolves_any_name(stage):
         assert name in map(html.unescape, re.findall('data-lease="([^"]*)"', page))
         link = "/lease?kind=settlement&lease=" + urllib.parse.quote(name, safe="")
         assert html.escape(link) in page
-        assert console.ask(link, headers={"Referer": console.url(link), "Cookie": f"a={'b' * 1000}; {console.cookie}"}).status == 200
+        assert (
+            console.ask(
+                link, headers={"Referer": console.url(link), "Cookie": f"a={'b' * 1000}; {console.cookie}"}
+            ).status
+            == 200
+        )
         assert console.resolve(name, kind="settlement", fence=fence, actor="김 대리").status == 200
 
 

@@ -255,7 +255,8 @@ static const struct {
     const char *next;
 } meanings[] = {
     {"app_db_url", CLI_CONFIGURATION,
-     "the application's database needs a URL such as postgresql://USER:PASSWORD@HOST/DATABASE, or the same with mysql://"},
+     "the application's database needs a URL such as postgresql://USER:PASSWORD@HOST/DATABASE, or the same with "
+     "mysql://"},
     {"app_db_lost", CLI_UNAVAILABLE, "check that the server of the application's database is running"},
     {"app_db_login", CLI_PERMISSION, "check user and password in the URL of the application's database"},
     {"app_db_no_guard", CLI_CONFIGURATION, "install or upgrade the guard with 'leasectl guard add'"},

@@ -80,7 +80,8 @@ enum cli_exit app_db_fail(struct cli *cli, const struct error *error);
 #define APP_DB_ADVICE "write its URL to a file with the mode 600, and set LEASE_APP_DATABASE_FILE to that file"
 /* For a command that cannot work without the database. */
 enum cli_exit app_db_fail_unnamed(struct cli *cli);
-/* For a command that shows less without the database: tells the reader of a table what is missing, and how to see it. */
+/* For a command that shows less without the database: tells the reader of a table what is missing, and how to see it.
+ */
 void app_db_note_if_unnamed(struct cli *cli, const char *missing);
 /* For a database in which no table is guarded. */
 enum cli_exit app_db_fail_unguarded(struct cli *cli);

@@ -12,7 +12,7 @@
 #define HISTORY_RELATED_TABLE "related"
 #define HISTORY_GUARDED_TABLE "guarded"
 #define HISTORY_GUARDED_TYPE "guarded_type" /* lease.describe_missing_pin reads these entries. */
-#define HISTORY_TRANSFERS "transfers" /* The value is a kind. lease.jobs_without_release reads these entries. */
+#define HISTORY_TRANSFERS "transfers"       /* The value is a kind. lease.jobs_without_release reads these entries. */
 
 bool history_read(struct plan *plan, struct error *error) MUST_USE;
 bool history_had(const struct plan *plan, const struct setup_section *section, const char *key, const char *value);

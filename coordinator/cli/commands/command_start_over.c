@@ -181,7 +181,8 @@ static bool is_sqlite(const char *url) {
 static enum cli_exit check(struct restart *restart) {
     static const char where[] =
         "name the application's database, with its login: " APP_DB_ADVICE ". Add --output-database-file if the "
-        "output is in another one. leasectl cannot open SQLite or H2: there, delete the period's output and its rows in "
+        "output is in another one. leasectl cannot open SQLite or H2: there, delete the period's output and its rows "
+        "in "
         "leasehold_job, and give --output-discarded and --record-deleted";
     const char *const *known = restart->known;
     struct cli *cli = restart->cli;
@@ -341,12 +342,11 @@ static enum cli_exit run(struct cli *cli) {
     restart.job_discards = arguments_has(&cli->arguments, "discard");
     restart.is_record_deleted = arguments_has(&cli->arguments, "record-deleted");
     if (!restart.job_discards && !arguments_has(&cli->arguments, "output-discarded"))
-        return cli_fail(
-            cli, CLI_USAGE,
-            "for a job with declared output or a discard function, add --discard, and it "
-            "removes its output itself. Otherwise remove what the run wrote, and add --output-discarded; "
-            "'leasectl show' tells how far it came",
-            "%s would do all its work again, so --discard or --output-discarded is required", restart.run);
+        return cli_fail(cli, CLI_USAGE,
+                        "for a job with declared output or a discard function, add --discard, and it "
+                        "removes its output itself. Otherwise remove what the run wrote, and add --output-discarded; "
+                        "'leasectl show' tells how far it came",
+                        "%s would do all its work again, so --discard or --output-discarded is required", restart.run);
     if (restart.job_discards && (restart.is_record_deleted || arguments_has(&cli->arguments, "output-discarded")))
         return cli_fail(cli, CLI_USAGE, "give --discard alone, or remove the output yourself",
                         "--discard cannot be combined with --output-discarded or --record-deleted");

@@ -192,21 +192,20 @@ const struct cli_command command_transfer_count = {
     .name = "transfer count",
     .usage = "KIND/JOB[/PERIOD] [--limit N]",
     .summary = "count the transfers of a release's periods, by state",
-    .help =
-        "JOB is the release. A payee whose amount is 0 is not counted.\n"
-        "The total is that of all payees, so a negative amount lowers it, although no money moves for that payee.\n"
-        "\n"
-        "  waiting     in the outbox, or in progress\n"
-        "  sent        the bank has it, or an operator has recorded it with --paid-elsewhere\n"
-        "  held        the application holds it back; it goes by itself once the hold is cleared\n"
-        "  refused     nothing was paid\n"
-        "  returned    the bank had accepted it, and has returned the money\n"
-        "  undecided   the bank may or may not have paid\n"
-        "  differs     paid before the period was redone, and another amount is due now\n"
-        "  withheld    not sent, because the period is being redone or was closed; its next release sends it\n"
-        "  failed      its item died of something else, such as workers that crashed; retry it\n"
-        "  dropped     an operator has dismissed or cancelled it, or the application has cancelled it\n"
-        "  purged      only the application's record still has it: use 'leasectl transfer ls'\n",
+    .help = "JOB is the release. A payee whose amount is 0 is not counted.\n"
+            "The total is that of all payees, so a negative amount lowers it, although no money moves for that payee.\n"
+            "\n"
+            "  waiting     in the outbox, or in progress\n"
+            "  sent        the bank has it, or an operator has recorded it with --paid-elsewhere\n"
+            "  held        the application holds it back; it goes by itself once the hold is cleared\n"
+            "  refused     nothing was paid\n"
+            "  returned    the bank had accepted it, and has returned the money\n"
+            "  undecided   the bank may or may not have paid\n"
+            "  differs     paid before the period was redone, and another amount is due now\n"
+            "  withheld    not sent, because the period is being redone or was closed; its next release sends it\n"
+            "  failed      its item died of something else, such as workers that crashed; retry it\n"
+            "  dropped     an operator has dismissed or cancelled it, or the application has cancelled it\n"
+            "  purged      only the application's record still has it: use 'leasectl transfer ls'\n",
     .examples = "$ leasectl transfer count settlement/send-royalties/2026-06\n  shows whether June is paid\n",
     .options = (const struct argument_option[]){{"limit", 'n', "N", "maximum number of periods (100)"}, {0}},
     .words_least = 1,

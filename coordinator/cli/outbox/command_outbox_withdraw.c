@@ -231,11 +231,10 @@ const struct cli_command command_outbox_withdraw = {
             "were cancelled, and --discard, which drops them.\n"
             "\n"
             "Needs a forwarder's privileges, and read access to the coordinator's database.\n",
-    .examples =
-        "$ leasectl outbox withdraw files --dry-run\n"
-        "  lists what can still be saved\n"
-        "$ leasectl outbox withdraw files --actor ann --reason 'wrong filter'\n"
-        "  saves it\n",
+    .examples = "$ leasectl outbox withdraw files --dry-run\n"
+                "  lists what can still be saved\n"
+                "$ leasectl outbox withdraw files --actor ann --reason 'wrong filter'\n"
+                "  saves it\n",
     .options = options,
     .words_least = 1,
     .words_most = 1,

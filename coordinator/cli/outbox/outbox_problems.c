@@ -184,10 +184,10 @@ static bool judge_status(struct app_db *db, struct search *search, const char *c
         return true;
     if (!outbox_db_has_transfers(db, search->kind, &search->has_transfers, error))
         return false;
-    struct app_problem refused = {"outbox_refused", search->kind, row[OUTBOX_REFUSAL],
-                                  .choices = {{"to list the kinds", "leasectl kind ls", NULL},
-                                              {"if the outbox is held, to see the remedies",
-                                               "leasectl stuck --problem outbox_held", NULL}}};
+    struct app_problem refused = {
+        "outbox_refused", search->kind, row[OUTBOX_REFUSAL],
+        .choices = {{"to list the kinds", "leasectl kind ls", NULL},
+                    {"if the outbox is held, to see the remedies", "leasectl stuck --problem outbox_held", NULL}}};
     if (row[OUTBOX_REFUSAL] != NULL)
         search->report(search->context, &refused);
     else if (late_ms > BACKLOG_MS)

@@ -108,7 +108,8 @@ bool run_basis_plan(struct run_basis *basis, const struct holder *holder, unsign
         return false;
     if (options->app_database == NULL)
         return basis->query_count == 0 ||
-               error_set(error, ERROR_REJECT, "usage", "--watch runs its query in the application's database: " APP_DB_ADVICE);
+               error_set(error, ERROR_REJECT, "usage",
+                         "--watch runs its query in the application's database: " APP_DB_ADVICE);
     if (!find_guards(basis, error))
         return false;
     if (options->app_replica != NULL && basis->has_guarded_rows && basis->query_count == 0)

@@ -84,7 +84,9 @@ def test_without_once__stays_up_until_ctrl_c(postgres, kafka, build, folder):
     try:
         eventually(lambda: child.must_run() or "until Ctrl-C" in child.log_tail(), 900, "the story ends", every=1)
         console, token = re.search(r"The console .* (http://\S+)#token=(\w+)", child.log_tail()).groups()
-        with urllib.request.urlopen(urllib.request.Request(console, headers={"Authorization": f"Bearer {token}"})) as page:
+        with urllib.request.urlopen(
+            urllib.request.Request(console, headers={"Authorization": f"Bearer {token}"})
+        ) as page:
             assert b"royalties" in page.read()
         child.signal(signal.SIGINT)
         assert child.wait(120) == 0 and "leftover" not in child.log_tail()

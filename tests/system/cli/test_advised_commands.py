@@ -54,7 +54,9 @@ def test_printed_commands__have_no_url_of_a_database():
     """Its password would be in an argument, which every local user can read."""
     paths = ("README.md", "docs", "findings", "coordinator", "sql", "clients", "deploy", "dev", "examples")
     pattern = r"--(app-database|app-replica|output-database)[ =]([A-Z_]*URL|[a-z]+://)"
-    found = subprocess.run(["grep", "-rIE", "--", pattern, *paths], cwd=ROOT, capture_output=True, text=True, check=False)
+    found = subprocess.run(
+        ["grep", "-rIE", "--", pattern, *paths], cwd=ROOT, capture_output=True, text=True, check=False
+    )
     assert (found.returncode, found.stdout) == (1, "")
 
 
