@@ -141,6 +141,12 @@ static bool check_coordinator(struct removal *removal) {
     if (!read_facts(removal))
         return false;
     refuse_fact(removal, OPEN_TRANSFER, "a transfer is unpaid", PAY_FIRST UNLESS_SHARED);
+    refuse_fact(
+        removal, DROPPED_TRANSFERS, "these periods have cancelled or dismissed transfers",
+        "nothing pays them after the removal, and no later period pays a difference that was booked for it. "
+        "'leasectl transfer ls KIND/RELEASE/PERIOD --state dropped' lists them. Retry each one that you owe, or "
+        "record it with 'leasectl transfer resolve --paid-elsewhere'. Then give the periods that are left to "
+        "--despite");
     refuse_fact(removal, UNEXPLAINED_TRANSFER, UNRECORDED, PAY_FIRST);
     refuse_fact(removal, UNRELEASED_PERIOD, "a sealed period is not released",
                 "approve it and let it be paid, or give that name to 'leasectl close' with --paid-elsewhere or "
@@ -165,6 +171,15 @@ static bool check_records(struct removal *removal) {
                       "leasehold_transfer WHERE state <> 'sent' AND amount <> '0'", removal->unsent) &&
            read_names(removal, "a period was sealed or redone; print a new script", "run",
                       "leasehold_job WHERE part = '' AND last_position LIKE '%\"seal\"%'", removal->sealed);
+}
+
+/* Only these records keep a later set-up from paying the same periods again. */
+static bool check_payments(struct removal *removal) {
+    return !removal->drops_records ||
+           check(removal, "the records are of money that may have left",
+                 "leave --drop-records out, because a later set-up would pay those periods again",
+                 "SELECT MIN(run) FROM leasehold_transfer "
+                 "WHERE state IN ('begun', 'undecided', 'disputed', 'confirmed', 'sent')");
 }
 
 /* A deletion that still waits for its delay is no obstacle, because its file simply stays. */
@@ -228,7 +243,7 @@ static bool check_database(struct removal *removal) {
     const struct plan *plan = removal->plan;
     for (const struct step *step = plan->steps; step < plan->steps + plan->count; step++)
         refuse(removal, "the database also serves what the file lacks", step->subject, SHARED);
-    return check_records(removal) && check_outbox(removal) && check_guards(removal) &&
+    return check_records(removal) && check_payments(removal) && check_outbox(removal) && check_guards(removal) &&
            check(removal, "your own SQL calls Leasehold", "take that call out, or the writes that reach it will fail",
                  select_of(removal->is_mysql ? "apply/removal_callers_mysql" : "apply/removal_callers")) &&
            (removal->is_mysql || check(removal, "a coordinator or a second application is in this database",
@@ -307,15 +322,10 @@ static bool append_script(struct removal *removal, struct buf *sql) {
 static enum cli_exit print(struct removal *removal) {
     struct cli *cli = removal->plan->cli;
     struct buf sql = BUF_INIT, commands = BUF_INIT;
-    const char *dropped = db_text(removal->facts, 0, DROPPED_TRANSFERS, NULL);
     bool is_ok = (!removal->is_mysql || list_mysql_drops(removal)) && append_script(removal, &sql);
     enum cli_exit code = is_ok ? removal_commands_append(removal->plan, &commands) : app_db_fail(cli, &removal->error);
     if (code == CLI_YES) {
         fputs(buf_text(&sql), cli->out);
-        if (strcmp(dropped, "0") != 0)
-            cli_note(cli,
-                     "warning: %s cancelled or dismissed transfers stay unpaid; see 'leasectl transfer count KIND/JOB'",
-                     dropped);
         fputs(buf_text(&commands), cli->err);
     }
     buf_release(&sql);

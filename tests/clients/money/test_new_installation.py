@@ -379,19 +379,30 @@ def test_removal__refuses_a_script_from_before_a_redo(old, bank):
 def test_removal_of_a_copy__leaves_productions_kind_and_job_alone(old, request):
     def commands(app):
         printed = old.ctl("apply", old.file, "--print-removal", "--app-database", app.url).check(YES).err
-        assert "Skip a command if another database" in printed
         return [shlex.split(command)[0] for command in printed.split("\n  leasectl ")[1:]]
 
     assert settle(old, "may") == "FINISHED"
     with app_on(request.node.callspec.params["old"], request) as copy:
         copy.load(old.app.dump())
-        assert commands(copy) == ["apply"]
+        assert commands(copy) == []
         assert sorted(commands(old.app)) == ["apply", "kind", "retire"]
 
 
+def test_removal_of_a_shard__prints_no_command_for_what_the_other_shard_uses(old, request):
+    with app_on(request.node.callspec.params["old"], request) as shard:
+        ctl = Leasectl.of(old.place, app_database=shard.url)
+        ctl("outbox", "install").check(YES)
+        for one in (old.ctl, ctl):
+            one("outbox", "allow", "transfers", *WHO).check(YES)
+        (file := old.file.with_name("shard.ini")).write_text("[application]\nname = shop\n[transfers]\n")
+        ctl("apply", file).check(YES)
+        printed = old.ctl("apply", old.file, "--print-removal").check(YES).err
+        assert "The kind transfers stays as it is" in printed and "  leasectl " not in printed
+
+
 def test_removal__waits_for_held_transfers_until_they_are_cancelled(old, bank):
-    def removal():
-        return old.ctl("apply", old.file, "--print-removal")
+    def removal(*words):
+        return old.ctl("apply", old.file, "--print-removal", *words)
 
     job = f"royalties-{secrets.token_hex(3)}"
     period = f"transfers/settlement/{job}/2026-06"
@@ -407,8 +418,9 @@ def test_removal__waits_for_held_transfers_until_they_are_cancelled(old, bank):
     old.ctl("cancel", f"{period}/ann", *WHO).check(YES)
     assert f"a transfer is unpaid: {period}/bo (held)\n" in removal().check(NO).err
     old.ctl("cancel", f"{period}/bo", *WHO).check(YES)
-    printed = removal().check(YES)
-    assert "2 cancelled or dismissed transfers stay unpaid" in printed.err
+    assert f"cancelled or dismissed transfers: settlement/{job}/2026-06\n" in removal().check(NO).err
+    removal("--despite", f"settlement/{job}/2026-05").check(NO)
+    printed = removal("--despite", f"settlement/{job}/2026-06").check(YES)
     payer.stop()
     old.app.load(printed.out)
 
@@ -419,8 +431,8 @@ def test_removal_and_a_new_set_up__pay_nothing_again(old, bank, client):
         computed = payer.compute(job, period, {"seal": ["payee", "amount"]})
         return computed, payer.release("send", period, job, "transfers", "*")
 
-    def removal():
-        return old.ctl("apply", old.file, "--print-removal")
+    def removal(*words):
+        return old.ctl("apply", old.file, "--print-removal", *words)
 
     job, asked = f"royalties-{secrets.token_hex(3)}", []
     bank.fate = lambda reference: asked.append(reference) or ("refused" if reference.endswith("06/closed") else "ok")
@@ -435,8 +447,7 @@ def test_removal_and_a_new_set_up__pay_nothing_again(old, bank, client):
     eventually(lambda: not old.app.keys(), 60, "the stopped transfer leaves the outbox")
     payer.stop()
     forwarder.kill()
-    printed = removal().check(YES)
-    assert "1 cancelled or dismissed transfers stay unpaid" in printed.err
+    printed = removal("--despite", f"settlement/{job}/2026-06").check(YES)
     old.app.load(printed.out)
     for command in printed.err.split("\n  leasectl ")[1:]:
         old.place.ctl(*shlex.split(command))

@@ -145,6 +145,16 @@ def try_open_work(place, application, script):
     application.owner.query(f"DELETE FROM {outbox}")
 
 
+def try_dropping_the_record_of_a_payment(place, application):
+    script = removal(place, application, "--drop-records").check(YES).out
+    application.owner.query(
+        "INSERT INTO leasehold_transfer (run, payee, state, amount, fence, key_number, sends, failures)"
+        " VALUES ('settlement/a/1', 'ann', 'sent', '10', 0, 1, 1, 0)"
+    )
+    assert "money that may have left: settlement/a/1" in removal(place, application, "--drop-records").check(NO).err
+    assert_script_refuses(application, script, "the records are of money that may have left")
+
+
 def try_run_in_progress(place, application, script, names_database=True):
     def call(routine, *arguments):
         marks = ", ".join(["%s"] * (2 + len(arguments)))
@@ -231,6 +241,7 @@ def test_removal__is_refused_by_the_command_and_by_an_earlier_script(request, pl
     script = removal(place, application).check(YES).out
     try_without_the_coordinator(place, application)
     try_open_work(place, application, script)
+    try_dropping_the_record_of_a_payment(place, application)
     try_period_that_is_sealed_again(application, script)
     try_run_in_progress(place, application, script)
     try_script_of_another_database(application, script)

@@ -10,7 +10,8 @@ unreleased AS (
   SELECT * FROM lease.unreleased_periods u WHERE u.kind || '/' || u.sealed IN (SELECT json_array_elements_text($5::text::json)))
 SELECT (SELECT concat(min(format('%s/%s (%s)', kind, lease, state)), ', and ' || nullif(greatest(count(*) - 1, 0), 0) || ' more')
           FROM unpaid WHERE NOT is_dropped),
-       (SELECT count(*) FROM unpaid WHERE is_dropped),
+       (SELECT coalesce(string_agg(DISTINCT period, ','), '') FROM unpaid, substring(lease FROM '^[^/]*/[^/]*/[^/]*') AS period
+         WHERE is_dropped AND period <> ALL (string_to_array($6::text, ','))),
        (SELECT coalesce(string_agg(s.application, ',' ORDER BY s.application), '') FROM lease.setups s
          WHERE s.database = $3::text AND s.application <> $2::text AND s.application <> ALL (string_to_array($6::text, ','))),
        (SELECT coalesce(min(lease), '') FROM unexplained),
