@@ -3,6 +3,7 @@
  * A row that was sent comes back only by the coordinator's answer that its item was cancelled before any grant. So the
  * command may be interrupted, and the kind resumed, at any point. */
 #include "common/log.h"
+#include "coordinator/cli/appdb/transfer_record.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/messages/word.h"
 #include "coordinator/cli/outbox/outbox_action.h"
@@ -131,21 +132,36 @@ static bool shift_rest(struct outbox_action *action, const char *how, int64_t *c
     }
 }
 
-static void keep_key(void *keys, const struct app_row *row) {
-    buf_append(keys, row->values[0], row->sizes[0] + 1);
+struct key_search {
+    const char *key;
+    bool is_found;
+};
+
+static void compare_key(void *context, const struct app_row *row) {
+    struct key_search *search = context;
+    search->is_found |= strcmp(row->values[0], search->key) == 0;
 }
 
-/* The coordinator would set a stopped transfer aside again, so it hears first that the operator asks for them. */
-static bool end_stops(struct outbox_action *action, struct error *error) {
-    struct buf keys = BUF_INIT;
-    bool has_transfers = false;
-    bool is_ok = outbox_db_has_transfers(action->sender.db, action->source.kind, &has_transfers, error) &&
-                 (!has_transfers || select_waiting(action, "name", true, &(struct app_reader){keep_key, &keys}, error));
+/* The coordinator would set a stopped transfer aside again, so it hears first that the operator asks for it. */
+static enum cli_exit requeue_transfer(struct outbox_action *action, const char *name) {
+    struct cli *cli = action->cli;
+    struct app_db *db = action->sender.db;
+    struct key_search search = {.key = name};
+    struct transfer_record record = {0};
+    struct error error;
+    if (!select_waiting(action, "name", true, &(struct app_reader){compare_key, &search}, &error))
+        return outbox_action_fail(action, &error);
+    if (!search.is_found)
+        return cli_fail(cli, CLI_NO, "--requeue --dry-run lists the withdrawn rows' keys", "%s is not withdrawn", name);
     action->cause = "requeue";
-    for (size_t at = 0; is_ok && at < keys.size; at += strlen(keys.data + at) + 1)
-        is_ok = outbox_action_send(action, LEASE_COMMAND_DISMISS, keys.data + at, false, error);
-    buf_release(&keys);
-    return is_ok && exchange_drain(action->sender.exchange, error);
+    bool is_ok = transfer_record_read(db, name, &record, &error) &&
+                 outbox_action_send(action, LEASE_COMMAND_DISMISS, name, true, &error) &&
+                 transfer_record_enqueue(db, action->source.kind, name, &record, &error);
+    transfer_record_release(&record);
+    if (!is_ok)
+        return outbox_action_fail(action, &error);
+    cli_note(cli, "%s was requeued", name);
+    return CLI_YES;
 }
 
 static enum cli_exit decide_rest(struct outbox_action *action, const char *how) {
@@ -173,13 +189,20 @@ static enum cli_exit withdraw(struct outbox_action *action) {
     int64_t left = 0;
     if (requeues && discards)
         return cli_fail(cli, CLI_USAGE, NULL, "give either --requeue or --discard");
-    if (requeues && !action->is_dry && !end_stops(action, &error))
+    if (!outbox_db_has_transfers(action->sender.db, source->kind, &has_transfers, &error))
         return outbox_action_fail(action, &error);
+    bool needs_name = has_transfers && requeues && !action->is_dry;
+    if (needs_name && cli->arguments.word_count == 1)
+        return cli_fail(
+            cli, CLI_USAGE, "add one of the keys that --requeue --dry-run lists",
+            "nothing was requeued: each transfer was stopped for a reason of its own, so name the one to pay");
+    if (!needs_name && cli->arguments.word_count > 1)
+        return cli_fail(cli, CLI_USAGE, NULL, "a key is only for --requeue of a transfer, without --dry-run");
+    if (needs_name)
+        return requeue_transfer(action, cli->arguments.words[1]);
     if (requeues || discards)
         return decide_rest(action, requeues ? "requeue" : "discard");
     /* A transfer that the coordinator never hears of would count as waiting for good, and could not be paid by hand. */
-    if (!outbox_db_has_transfers(action->sender.db, source->kind, &has_transfers, &error))
-        return outbox_action_fail(action, &error);
     if (has_transfers)
         return cli_fail(cli, CLI_DATA, "if their amounts are wrong, then redo the period, and resume the kind",
                         "nothing was stopped, because these are transfers: stop them with "
@@ -218,7 +241,7 @@ static enum cli_exit run(struct cli *cli) {
 
 const struct cli_command command_outbox_withdraw = {
     .name = "outbox withdraw",
-    .usage = "KIND [--dry-run] [--requeue|--discard] --actor NAME --reason TEXT",
+    .usage = "KIND [KEY] [--dry-run] [--requeue|--discard] --actor NAME --reason TEXT",
     .summary = "withdraw all of a kind's rows whose work has not begun",
     .help = "Undoes a mistaken mass deletion. It pauses the kind, cancels its items that no worker has had, and\n"
             "lists the keys. Their rows, and all that were not sent yet, stay in the outbox but are never due. So the\n"
@@ -227,8 +250,8 @@ const struct cli_command command_outbox_withdraw = {
             "That includes rows with a delay, and deletions that were meant: their files stay until you run this with\n"
             "--requeue. The kind stays paused until 'leasectl resume'. You can interrupt this and run it again.\n"
             "\n"
-            "Stop transfers with 'leasectl pause' instead. For them, this only takes --requeue, which sends all that\n"
-            "were cancelled, and --discard, which drops them.\n"
+            "Stop transfers with 'leasectl pause' instead. For them, this only takes --requeue, which sends the one\n"
+            "cancelled transfer that KEY names, and --discard, which drops all that were cancelled.\n"
             "\n"
             "Needs a forwarder's privileges, and read access to the coordinator's database.\n",
     .examples = "$ leasectl outbox withdraw files --dry-run\n"
@@ -237,6 +260,6 @@ const struct cli_command command_outbox_withdraw = {
                 "  saves it\n",
     .options = options,
     .words_least = 1,
-    .words_most = 1,
+    .words_most = 2,
     .run = run,
 };

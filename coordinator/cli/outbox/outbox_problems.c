@@ -3,6 +3,7 @@
 
 #include "common/lease.h"
 #include "coordinator/cli/outbox/outbox_db.h"
+#include "coordinator/report/text.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -73,6 +74,7 @@ static void report_setting(void *context, const struct app_row *row) {
     buf_release(&command);
 }
 
+/* The row has the number of the withdrawn rows, and the first of their keys. */
 static void report_withdrawn(void *context, const struct app_row *row) {
     static const char rest[] = "--actor NAME --reason TEXT";
     const struct search *search = context;
@@ -80,7 +82,12 @@ static void report_withdrawn(void *context, const struct app_row *row) {
         return;
     struct buf cause = BUF_INIT, safe = BUF_INIT, requeue = BUF_INIT, discard = BUF_INIT;
     buf_appendf(&safe, "leasectl outbox withdraw %s --requeue --dry-run", search->kind);
-    buf_appendf(&requeue, "leasectl outbox withdraw %s --requeue %s", search->kind, rest);
+    buf_appendf(&requeue, "leasectl outbox withdraw %s ", search->kind);
+    if (search->has_transfers) {
+        text_append_shell_word(&requeue, row->values[1]);
+        buf_append_byte(&requeue, ' ');
+    }
+    buf_appendf(&requeue, "--requeue %s", rest);
     buf_appendf(&discard, "leasectl outbox withdraw %s --discard %s", search->kind, rest);
     struct app_problem problem = {"outbox_withdrawn", search->kind, .command = buf_text(&safe),
                                   .choices = {{"to list their keys", buf_text(&safe), NULL}}};
@@ -90,9 +97,8 @@ static void report_withdrawn(void *context, const struct app_row *row) {
                     "means, record that with "
                     "'leasectl transfer resolve --paid-elsewhere'",
                     row->values[0]);
-        problem.choices[1] = (struct choice){
-            "if the bank should pay all of them; a payee whom you have paid without that record is paid twice",
-            buf_text(&requeue), NULL};
+        problem.choices[1] = (struct choice){"if the bank should pay this one, and nobody has paid it by other means",
+                                             buf_text(&requeue), NULL};
         problem.choices[2] = (struct choice){"if none of them is owed", buf_text(&discard),
                                              "these transfers, so their payees are not paid unless you retry them"};
     } else {
@@ -196,8 +202,8 @@ static bool judge_status(struct app_db *db, struct search *search, const char *c
         report_refused(search, row);
     if (!find_doubts(db, search, error))
         return false;
-    return outbox_db_select_waiting(db, search->kind, "COUNT(*)", true, &(struct app_reader){report_withdrawn, search},
-                                    error);
+    return outbox_db_select_waiting(db, search->kind, "COUNT(*), MIN(name)", true,
+                                    &(struct app_reader){report_withdrawn, search}, error);
 }
 
 bool outbox_problems_find(struct app_db *db, outbox_problem_fn *report, void *context, struct error *error) {

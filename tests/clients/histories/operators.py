@@ -9,7 +9,7 @@ from leasectl import NO, YES, all_problems
 RUN = "settlement/pay/2026-06"
 PREFIX = f"transfers/{RUN}/"
 COMMAND_STOPS = {"a cancel", "a dismissal"}
-ADOPTED_STOP = "a stop before the adoption"  # A new installation leaves it to a person, whose verdict also ends it.
+ADOPTED_STOP = "a stop before the adoption"
 DIFFERENCE = re.compile(r"(?P<sent>-?\d+|some)(?P<other_currency> [A-Z]+)? was sent, and (?P<due>-?\d+)")
 
 
@@ -93,7 +93,7 @@ class Operator:
             if "--amount" in self.follow(problem, "--sent", *receipt).err:
                 self.follow(problem, "--sent", *receipt, "--amount", payment.amount)
         elif (done := self.follow(problem, "--not-sent")).code == YES:
-            account.stops &= COMMAND_STOPS
+            account.stops.add("the verdict that it was not sent")
         elif "--amount" in done.err:
             self.follow(problem, "--sent", "--amount", account.by_hand[0])
 
@@ -111,11 +111,12 @@ class Operator:
             dead = [key for key, state in self.read_states().items() if state == "failed"]
             in_parallel(self.retry, [self.accounts[key] for key in dead])
         in_parallel(self._take_choice, [self.accounts[key] for key in listed])
-        if withdrawn:
-            self.follow(self.other_problems["outbox_withdrawn"], "--requeue").check(YES)
-            for key in withdrawn:
-                self.accounts[key].stops -= {*COMMAND_STOPS, ADOPTED_STOP}
+        in_parallel(self._requeue, [self.accounts[key] for key in withdrawn])
         return bool(listed or withdrawn or "dead" in self.other_problems)
+
+    def _requeue(self, account):
+        self.deployment.operate("outbox", "withdraw", "transfers", f"{RUN}/{account.key}", "--requeue").check(YES)
+        account.stops -= {*COMMAND_STOPS, ADOPTED_STOP}
 
     def _take_choice(self, account):
         problem = self.listed[account.key]

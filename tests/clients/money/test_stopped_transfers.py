@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from leasectl import NO, USAGE
 from payers import KIND
 from sealed_months import WHO, sealed
 from waiting import eventually
@@ -65,7 +66,7 @@ def test_cancelled_transfers__are_sent_or_dropped_as_their_remedy_says(month, wo
     (problem,) = month.problems("outbox_withdrawn")
     assert problem["cause"].startswith("cancelled transfers (1)") and "file" not in problem["detail"]
     (choice,) = (one for one in problem["choices"] if word in one["command"] and "--dry-run" not in one["command"])
-    assert "paid twice" in choice["condition"] if word == "--requeue" else "not paid" in choice["destroys"]
+    assert f"{month.run}/stopped" in choice["command"] if word == "--requeue" else "not paid" in choice["destroys"]
 
     month.follow({"choices": [choice]}, word)
     if word == "--requeue":
@@ -73,6 +74,22 @@ def test_cancelled_transfers__are_sent_or_dropped_as_their_remedy_says(month, wo
     eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
     assert month.received() == {"ok": [3], "retried": [2]} | ({"stopped": [1]} if word == "--requeue" else {})
     assert month.problems("outbox_withdrawn") == []
+
+
+@pytest.mark.default_for("postgresql-django")
+def test_requeue__sends_only_the_transfer_that_it_names(month):
+    def requeue(*names):
+        return month.ctl("outbox", "withdraw", month.kind, *(f"{month.run}/{one}" for one in names), "--requeue", *WHO)
+
+    released_without_a_worker(month, {"paid-by-hand": 1, "wanted": 2})
+    cancel(month, "paid-by-hand", "wanted")
+    month.payer.work(month.kind, "no")
+    eventually(lambda: len(month.app.keys(f"kind = '{month.kind}' AND due_at > '5000-01-01'")) == 2, 60)
+    assert "name the one to pay" in requeue().check(USAGE).err
+    assert "is not withdrawn" in requeue("unknown").check(NO).err
+    requeue("wanted").check(0)
+    month.await_counts(sent=1, dropped=1)
+    assert month.received() == {"wanted": [2]}
 
 
 def test_withdrawal_of_a_whole_kind__is_refused_for_transfers(month):
