@@ -69,6 +69,19 @@ def test_retry_of_the_listed_transfers__does_not_end_a_cancel(lane):
     assert attempt(lane, "release")["transfer"]["stopped"]
 
 
+@pytest.mark.parametrize("stop", [None, "dismiss"])
+def test_verdict_that_the_bank_has_not_paid__asks_for_no_payment(lane, stop):
+    record = {"amount": "70", "payment": 1}
+    forward(lane)
+    attempt(lane, "fail", record | {"state": "undecided"}, code="undecided")
+    if stop:
+        operate(lane, stop)
+    assert operate(lane, "retry", transfer=json.dumps(record | {"state": "refused"})) == "retried"
+    assert lane.query("SELECT item_state, state FROM lease.transfers") == [("dead", "dropped" if stop else "refused")]
+    assert operate(lane, "retry") == "retried"
+    assert {"retried_after", "stopped"} & attempt(lane, "release")["transfer"].keys() == {"retried_after"}
+
+
 def test_restore__leaves_listed_what_an_earlier_installation_may_have_paid(lane):
     def is_dismissed_by_a_restore():
         return lane.value("SELECT is_listed FROM lease.transfer_amounts(%s, %s)", [KIND, json.dumps([NAME])])

@@ -157,10 +157,10 @@ bool transfer_record_resolve(struct app_db *db, const char *reference, const str
     struct buf run = BUF_INIT;
     const char *payee = NULL;
     bool is_ok = split(reference, &run, &payee, error);
-    const char *const values[] = {buf_text(&run),           payee,          answer->state,
-                                  answer->receipt,          answer->who,    answer->amount,
-                                  buf_text(&record->state), answer->verdict};
-    is_ok = is_ok && query_record(db, "appdb/transfer_resolve", values, 8, NULL, error);
+    const char *const values[] = {buf_text(&run),           payee,           answer->state,
+                                  answer->receipt,          answer->who,     answer->amount,
+                                  buf_text(&record->state), answer->verdict, answer->detail};
+    is_ok = is_ok && query_record(db, "appdb/transfer_resolve", values, 9, NULL, error);
     buf_release(&run);
     return is_ok;
 }

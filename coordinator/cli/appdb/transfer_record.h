@@ -29,9 +29,9 @@ void transfer_record_append_report(const struct transfer_record *record, struct 
 bool transfer_record_list(struct app_db *db, const char *kind, const char *lease, const char *state,
                           struct buf *ret_prefix, const struct app_reader *reader, struct error *error) MUST_USE;
 
-/* An operator's answer to whether the bank has made a transfer. `receipt` may be NULL. */
+/* An operator's answer to whether the bank has made a transfer. `receipt` and `detail` may be NULL. */
 struct transfer_answer {
-    const char *state, *verdict, *amount, *receipt, *who;
+    const char *state, *verdict, *amount, *receipt, *detail, *who;
 };
 /* Stores it, unless the record has changed since it was read. */
 bool transfer_record_resolve(struct app_db *db, const char *reference, const struct transfer_record *record,

@@ -4,12 +4,15 @@
 #include "coordinator/cli/listing.h"
 #include "coordinator/cli/appdb/transfer_record.h"
 #include "coordinator/cli/cli_query.h"
+#include "coordinator/report/text.h"
 #include "coordinator/report/transfer_states.h"
 
 #include <inttypes.h>
 #include <string.h>
 
 enum { RECEIPT_MAX = 500, AMOUNT_MAX = 49, PAYMENT_MAX = 9998 };
+
+#define NOT_SENT_DETAIL "an operator has found that the bank did not make it"
 
 struct verdict {
     const struct transfer_verdict *type;
@@ -133,6 +136,7 @@ static enum cli_exit store_answer(struct cli *cli, struct verdict *verdict) {
                                            .amount =
                                                verdict->amount != NULL ? verdict->amount : buf_text(&record->amount),
                                            .receipt = verdict->receipt,
+                                           .detail = is(verdict, "not_sent") ? NOT_SENT_DETAIL : NULL,
                                            .who = buf_text(&verdict->who)};
     struct error error;
     bool is_ok = transfer_record_resolve(verdict->db, verdict->reference, record, &answer, &error) &&
@@ -155,10 +159,27 @@ static enum cli_exit follow_record(struct cli *cli, const struct verdict *verdic
     return code != CLI_YES || is_paid == is(verdict, "sent") ? code : fail_as_decided(cli, verdict);
 }
 
+/* The bank's own refusal leaves the same state as --not-sent. */
+static bool is_stored(const struct verdict *verdict) {
+    return transfer_record_is(&verdict->record, verdict->type->to) &&
+           (!is(verdict, "not_sent") || strcmp(buf_text(&verdict->record.verdict), "not_sent") == 0);
+}
+
+/* The operator may have paid by hand meanwhile, so the money leaves only on a separate command. */
+static void note_ways_to_pay(struct cli *cli) {
+    struct buf name = BUF_INIT;
+    text_append_shell_word(&name, cli->arguments.words[0]);
+    cli_note(cli, "recorded as not sent; nothing is paid until you run one of these commands");
+    cli_note(cli, "to send it under a new key: leasectl retry %s --actor NAME --reason TEXT", buf_text(&name));
+    cli_note(cli, "to pay by other means: leasectl transfer resolve %s --paid-elsewhere --actor NAME --reason TEXT",
+             buf_text(&name));
+    buf_release(&name);
+}
+
 /* An undecided record needs no access to the coordinator's database. */
 static enum cli_exit decide(struct cli *cli, struct verdict *verdict) {
     const struct transfer_record *record = &verdict->record;
-    bool is_repeated = transfer_record_is(record, verdict->type->to);
+    bool is_repeated = is_stored(verdict);
     struct error error;
     if (!is_repeated && !transfer_record_is(record, "undecided")) {
         if (record->seal.size == 0 || !read_item_state(cli, verdict, &error) || !item_is(verdict, "undecided"))
@@ -169,12 +190,12 @@ static enum cli_exit decide(struct cli *cli, struct verdict *verdict) {
     enum cli_exit code = is_repeated ? CLI_YES : store_answer(cli, verdict);
     if (code != CLI_YES)
         return code;
-    if (!transfer_record_is(record, verdict->type->to))
+    if (!is_stored(verdict))
         return fail_as_decided(cli, verdict);
-    cli_note(cli, "%s",
-             is(verdict, "sent")
-                 ? "recorded as sent; the retry only books it, and calls no bank"
-                 : "recorded as not sent; the retry sends it under a new key, unless it was cancelled or dismissed");
+    if (is(verdict, "sent"))
+        cli_note(cli, "recorded as sent; the retry only books it, and calls no bank");
+    else
+        note_ways_to_pay(cli);
     return retry(cli, verdict);
 }
 
@@ -343,12 +364,12 @@ const struct cli_command command_transfer_resolve = {
     .usage = "TRANSFER --sent|--not-sent|--paid-elsewhere|--returned --actor NAME --reason TEXT",
     .summary = "settle an undecided transfer, or record a return or a payment by other means",
     .help =
-        "It stores your verdict with the transfer's record, and retries its item. After --not-sent, a worker sends\n"
-        "the transfer under a new key. After the others, it only books the transfer, and calls no bank.\n"
+        "It stores your verdict with the transfer's record. No verdict sends money. After --not-sent, 'stuck' lists\n"
+        "the transfer as refused until you retry it or pay it by other means. After the others, a worker books it.\n"
         "\n"
-        "--sent and --not-sent settle an undecided transfer, once you have asked the bank. A wrong --not-sent pays\n"
-        "twice. A request may still be on its way, so first end any worker that was paused, and wait until the bank\n"
-        "shows all transfers of that time.\n"
+        "--sent and --not-sent settle an undecided transfer, once you have asked the bank. A retry after a wrong\n"
+        "--not-sent pays twice. A request may still be on its way, so first end any worker that was paused, and wait\n"
+        "until the bank shows all transfers of that time.\n"
         "\n"
         "--paid-elsewhere takes a refused, returned, held, withheld or cancelled transfer. Run it first, and pay only\n"
         "if it succeeds. Without it, a later release of the period can pay the payee again.\n"

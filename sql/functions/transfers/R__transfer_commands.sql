@@ -117,6 +117,13 @@ BEGIN
       END IF;
     WHEN (d.result).outcome = 'retried' THEN
       t := lease.after_retry(t, l, c, p_at);
+      -- The verdict that the bank has not paid leaves a Sender nothing to do. The item stays dead, for a retry that asks to pay.
+      IF c.transfer IS NOT NULL AND t.state = 'refused' AND l.state = 'dead' AND (l.dismissed_at IS NULL OR t.is_stopped) THEN
+        t.is_reopened := false;
+        t.retried_after := NULL;
+        l.health.code := 'refused';
+        d := (l, lease.applied(l, 'retried', p_changes_lease => true, p_payload => lease.operator_of(c)));
+      END IF;
     WHEN c.command IN ('finish', 'fail', 'release') AND (d.result).changes_lease THEN
       t := lease.after_attempt(t, c, d);
     WHEN (d.result).outcome = 'requested' THEN

@@ -212,12 +212,40 @@ def test_unknown_result_without_a_lookup__waits_for_a_person(month):
         assert "--receipt" in condition_of(problem, "--sent")
         assert names_a_complete_statement(condition_of(problem, "--not-sent"))
         month.follow(problem, "--sent" if problem["subject"].rpartition("/")[2] in month.received() else "--not-sent")
+    month.await_counts(sent=1, refused=2)
+    assert month.received() == {"unanswered": [1]}
+    for problem in month.problems("transfer_refused"):
+        month.follow(problem, "retry")
     month.await_counts(sent=3)
     assert month.received() == {"unanswered": [1], "lost": [2], "error": [3]}
     who = month.app.query("SELECT DISTINCT resolved_by FROM leasehold_transfer WHERE run = %s", month.run)
     assert (who, len(month.app.query("SELECT * FROM booked"))) == ([("NAME: TEXT",)], 3)
     again = month.ctl("transfer", "resolve", f"{month.kind}/{month.run}/lost", "--not-sent", *WHO)
     assert (again.code, "is not undecided" in again.err) == (1, True)
+
+
+@pytest.mark.default_for("postgresql-django")
+def test_not_sent__only_records_and_leaves_the_payment_to_another_command(month):
+    def resolve(payee, verdict):
+        return month.ctl("transfer", "resolve", f"{month.kind}/{month.run}/{payee}", verdict, *WHO)
+
+    month.bank.fate = lambda _: "lost"
+    sealed(month, {"by-hand": 1, "retried": 2, "cancelled": 3})
+    assert month.release() == "finished"
+    month.payer.work(month.kind, "no")
+    month.await_counts(undecided=3)
+    month.bank.fate = lambda _: "ok"
+    month.ctl("pause", month.kind, *WHO).check(0)
+    for verb in ("retry", "cancel"):
+        month.ctl(verb, f"{month.kind}/{month.run}/cancelled", *WHO).check(0)
+    for payee in ("by-hand", "retried", "cancelled"):
+        assert f"leasectl retry '{month.kind}/{month.run}/{payee}' " in resolve(payee, "--not-sent").check(0).err
+    assert len(month.problems("transfer_refused")) == 3
+    resolve("by-hand", "--paid-elsewhere").check(0)
+    month.ctl("retry", "--kind", month.kind, *WHO).check(0)
+    month.ctl("resume", month.kind, *WHO).check(0)
+    month.await_counts(sent=2, refused=1)
+    assert month.received() == {"retried": [2]}
 
 
 @pytest.mark.parametrize("lookup", ["yes", "no"])
