@@ -224,6 +224,19 @@ def test_period_that_was_sealed_with_another_payee__reaches_no_function(payroll)
     assert payroll.send(payee='"payout"."Payee"') == "ann=70"
 
 
+def test_sender_without_a_payee__refuses_a_job_that_has_changed_its_column(payroll):
+    payroll.seal("ann 70 note=s1")
+    payroll.release()
+    assert payroll.send() == "ann=70"
+    payroll.settle(period="2026-07", seal=leasehold.Seal(payee="note", amount="amount"))
+    payroll.client.release("send", "2026-07", after="pay", to="transfers", approved=lambda _: True)
+    july = "settlement/pay/2026-07/s1"
+    assert payroll.send() == "ann=70"
+    assert "has released both payee and note as its payee" in payroll.kit.lease("transfers", july).reason
+    payroll.kit.retry("transfers", july)
+    assert payroll.send(payee="note") == "ann=70 s1=70"
+
+
 def test_redo_with_another_payee__does_not_pay_everybody_again(payroll):
     payroll.seal("ann 70 note=s1")
     payroll.release()

@@ -66,6 +66,7 @@ TRANSFER_NOT_FROM_OUTBOX = Message("not_from_outbox", "not sent: the outbox in t
 RECORD_OUTDATED = Message("record_outdated", "{0} is from an older release: run 'leasectl apply' as its owner")
 AMOUNT_NEGATIVE = Message("amount_negative", "its amount is negative, so nothing was sent")
 PAYEE_CHANGED = Message("payee_changed", "not sent: {0} was sealed or first sent with the payee {1}, and the Sender expects {2}")
+PAYEE_UNNAMED = Message("payee_changed", "not sent: the job of {0} has released both {1} and {2} as its payee. Give the Sender the column that your send function expects, as its option payee")
 RECEIPT_UNUSABLE = Message("receipt_unusable", "{0} returned a {1} that has no id or reports a failure, so the bank may have paid")
 NO_OUTBOX = Message("no_outbox", "this database has no outbox, or one of an earlier release: run 'leasectl apply' or 'leasectl outbox install', or the migration that installs it")
 OUTBOX_TOO_OLD = Message("no_outbox", "a quarantine needs version 3 of the outbox: run 'leasectl apply' or 'leasectl outbox install'")

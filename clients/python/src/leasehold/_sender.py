@@ -46,6 +46,7 @@ class Sender:
     - `returned(connection, transfer, reason)` writes in the one that records it as returned, always after `record`.
 
     `payee` is the seal's column that `send` expects. A period that was sealed with another one is then not sent.
+    Without it, nothing is sent once the job has released periods with different columns.
     `database` is the job's: a Django alias, a SQLAlchemy engine or a function that opens a connection.
     """
 
@@ -74,7 +75,14 @@ class Sender:
             raise ValueError(messages.KEYS_LAST_SHORT(KEYS_LAST_MIN_S, seconds))
         column = None if payee is None else sql_of(payee)
         self._options = SenderOptions(
-            send=send, find=find, hold=hold, record=record, returned=returned, keys_last=seconds, payee=column
+            send=send,
+            find=find,
+            hold=hold,
+            record=record,
+            returned=returned,
+            keys_last=seconds,
+            payee=column,
+            checked_payees=set(),
         )
 
     def _with_rechecks(self, kind: str) -> tuple["Sender", HoldRechecks | None]:

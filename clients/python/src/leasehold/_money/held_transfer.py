@@ -35,6 +35,8 @@ class SenderOptions(NamedTuple):
     returned: Callable[[Any, Transfer, str], object] | None
     keys_last: float | None
     payee: str | None
+    checked_payees: set[tuple[str, str]]
+    """The runs, each with its payee's column, whose job has released no other column."""
     on_hold: Callable[[], None] | None = None
     """It is set if the worker rechecks holds by itself, and tells the worker of a new one."""
 
@@ -73,7 +75,7 @@ class HeldTransfer:
         self.stored_row = stored.row
         """The record as the database has it."""
         row = stored.row or TransferRow()
-        self._require_usable(stored, row, options)
+        self._require_usable(transfers, stored, options)
 
         currency = names.currency_of(self.key, self._plan)
         coordinator = CoordinatorRecord.of(item.payload)
@@ -122,18 +124,35 @@ class HeldTransfer:
     def as_argument(self, row: TransferRow) -> Transfer:
         return argument_of(self._item.name, row, self.facts.coordinator.sendable_since)
 
-    def _require_usable(self, stored: StoredTransfer, row: TransferRow, options: SenderOptions) -> None:
+    def _require_usable(self, transfers: TransferTables, stored: StoredTransfer, options: SenderOptions) -> None:
+        row = stored.row or TransferRow()
         if row.fence > self._item.fence:
             raise LeaseLost(f"{self._item} has a successor")
-        may_call_function = row.state is not State.SENT or stored.has_notices
-        if options.payee and may_call_function:
-            self._require_payee_column(options.payee)
-
-    def _require_payee_column(self, expected: str) -> None:
+        if row.state is State.SENT and not stored.has_notices:
+            return  # No function of the application's will be called.
         sealed_with = self._plan.seal_columns.payee if self._plan.seal_columns else None
-        for column in (sealed_with, self.release_note.payee):
-            if column and not names.is_same_column(column, expected):
+        columns = [column for column in (sealed_with, self.release_note.payee) if column]
+        if options.payee:
+            self._require_payee_column(columns, options.payee)
+        elif columns:
+            self._require_only_one_column(transfers, columns, options.checked_payees)
+
+    def _require_payee_column(self, columns: list[str], expected: str) -> None:
+        for column in columns:
+            if not names.is_same_column(column, expected):
                 raise PayeeChanged(messages.PAYEE_CHANGED(self.run, column, expected))
+
+    def _require_only_one_column(
+        self, transfers: TransferTables, columns: list[str], checked: set[tuple[str, str]]
+    ) -> None:
+        """Nothing says which of two columns `send` was written for. The job's other periods are read once for a run."""
+        own, *others = columns
+        if (self.run, own) not in checked:
+            others += transfers.read_released_payee_columns()
+        for other in others:
+            if not names.is_same_column(own, other):
+                raise PayeeChanged(messages.PAYEE_UNNAMED(self.run, other, own))
+        checked.add((self.run, own))
 
     def _find_paid_in_other_currency(
         self, transfers: TransferTables, due: str | None, currency: str | None

@@ -99,7 +99,7 @@ class HoldRechecks:
             try:
                 answer = link.call(self._kind, "report", "holds", {"code": "holds", "holder": link.holder}, "reported")
                 self._stopped = answer.get("stopped")
-            except LeaseError as error:  # A coordinator before 0.9.0 does not know the question.
+            except LeaseError as error:  # Without an answer, any transfer may be stopped.
                 log.info("the holds of %s are rechecked by attempts: %s", self._kind, error)
                 self._stopped = None
             self._stopped_until = clock() + STOPS_LAST_S

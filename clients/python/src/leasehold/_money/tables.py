@@ -37,6 +37,7 @@ class TransferTables:
         self._driver = driver
         self._run = job_table.key_of(run)
         self._run_of_note = job_table.key_of(release_note.run_of(run))
+        self._job_of_notes = release_note.run_of(run).rpartition("/")[0]
         self._due = name_of("due")
         self._records = name_of("transfer")
         self._returns = name_of("return")
@@ -52,6 +53,11 @@ class TransferTables:
         period_row = rows.get(self._run, JobRow())
         note_row = rows.get(self._run_of_note, JobRow())
         return period_row.plan, ReleaseNote.parse(note_row.position)
+
+    def read_released_payee_columns(self) -> list[str]:
+        """Returns the payees' columns of all periods that the job has released."""
+        notes = job_table.read_periods(self._driver, self._job_of_notes).values()
+        return sorted({column for row in notes if (column := ReleaseNote.parse(row.position).payee)})
 
     def read_seal(self) -> str | None:
         """Returns the seal of the amounts that the latest release has copied."""

@@ -115,7 +115,10 @@ public final class Sender implements Handler<Item, Exception> {
         return new Sender(options, next -> next.returned = Objects.requireNonNull(write));
     }
 
-    /** The seal's column that {@code send} expects. A period that was sealed with another one is then not sent. */
+    /**
+     * The seal's column that {@code send} expects. A period that was sealed with another one is then not sent. Without
+     * it, nothing is sent once the job has released periods with different columns.
+     */
     public Sender payee(String column) {
         return new Sender(options, next -> next.payee = Objects.requireNonNull(column));
     }

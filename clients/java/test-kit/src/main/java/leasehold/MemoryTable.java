@@ -55,6 +55,11 @@ final class MemoryTable extends JobTable {
     }
 
     @Override
+    public synchronized Map<String, JobRow> readPositions(Connection connection, String prefix) {
+        return readStates(connection, prefix);
+    }
+
+    @Override
     public synchronized boolean hasAttempts(Connection connection, String prefix) {
         return readStates(connection, prefix).values().stream().anyMatch(period -> period.fence() > 0);
     }

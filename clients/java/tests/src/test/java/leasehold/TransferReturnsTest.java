@@ -58,7 +58,8 @@ class TransferReturnsTest extends TransferFixture {
         payroll.notice(ANN, "r-1", "");
         assertContains("[payee_changed]", attempt(paying("r-2").payee("note")));
         payroll.kit.retry("transfers", ANN);
-        assertEquals(2, attempt(paying("r-2")).at("/transfer/payment").asInt());
+        attempt(paying("r-2"));
+        assertEquals(2, payroll.item.transferReport.path("payment").asInt());
         assertEquals("returned null", recorded("state, detail"));
         payroll.notice(ANN, "r-1", "again");
         assertEquals("dead", payroll.kit.state("transfers", ANN));

@@ -177,6 +177,20 @@ class TransfersTest {
     }
 
     @Test
+    void aSenderWithoutAPayeeRefusesAJobThatHasChangedItsColumn() {
+        afterRelease(payroll -> {
+            assertEquals("ann=70", payroll.send());
+            payroll.client.job("pay", "2026-07").reads("contract/*").output("payout.period").seal("currency", "amount")
+                    .execute(payroll::pay);
+            payroll.client.job("send", "2026-07").after("pay").release("transfers", result -> true);
+            assertEquals("ann=70", payroll.send());
+            assertTrue(payroll.item.verdict.data().path("reason").asText().contains("both payee and currency"));
+            payroll.kit.retry("transfers", "settlement/pay/2026-07/KRW");
+            assertEquals("KRW=70 ann=70", payroll.send(new Sender(payroll::accept).payee("currency")));
+        });
+    }
+
+    @Test
     void aRedoWithAnotherPayeeDoesNotPayEverybodyAgain() {
         afterRelease(payroll -> {
             payroll.send();

@@ -141,7 +141,7 @@ public final class HoldRechecks {
             try {
                 JsonNode question = Wire.object().put("code", "holds").put("holder", link.holder);
                 stopped = link.call(kind, "report", "holds", question, "reported").path("stopped");
-            } catch (LeaseException error) { // A coordinator before 0.9.0 does not know the question.
+            } catch (LeaseException error) { // Without an answer, any transfer may be stopped.
                 Link.LOG.info("the holds of {} are rechecked by attempts: {}", kind, error.getMessage());
                 stopped = Wire.object();
             }

@@ -1,5 +1,8 @@
 package leasehold.internal.money;
 
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import javax.sql.DataSource;
 import leasehold.Sender;
@@ -20,6 +23,8 @@ public final class SenderOptions implements Cloneable {
     public long keysLastS;
     /** The seal must have this column as its payee, unless it is null. */
     public String payee;
+    /** These are the runs, each with its payee's column, whose job has released no other column. */
+    final Set<List<String>> checkedPayees = ConcurrentHashMap.newKeySet();
     public DataSource database;
     /** If this is set, the Sender takes the database that the sealed job declares. */
     public boolean followsJob;

@@ -6,10 +6,12 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Stream;
 import java.util.concurrent.atomic.AtomicReference;
 import leasehold.BankUnavailableException;
 import leasehold.Item;
@@ -154,9 +156,14 @@ public final class TransferAttempt {
         if (row.fence() > item.fence()) {
             throw new LeaseLostException(item + " has a successor", null);
         }
-        if (options.payee != null && (row.state() != TransferState.SENT || transfer.hasNotices())) {
-            requirePayee(plan.payeeColumn());
-            requirePayee(releaseNote.payeeColumn());
+        if (row.state() != TransferState.SENT || transfer.hasNotices()) {
+            List<String> columns = Stream.of(plan.payeeColumn(), releaseNote.payeeColumn())
+                    .filter(Objects::nonNull).toList();
+            if (options.payee != null) {
+                columns.forEach(this::requirePayee);
+            } else if (!columns.isEmpty()) {
+                requireOnlyOneColumn(connection, columns);
+            }
         }
 
         String currency = TransferNames.currencyOf(key, plan);
@@ -196,9 +203,29 @@ public final class TransferAttempt {
     }
 
     private void requirePayee(String column) {
-        if (column != null && !TransferNames.isSameColumn(column, options.payee)) {
+        if (!TransferNames.isSameColumn(column, options.payee)) {
             throw new PayeeChangedException(Messages.PAYEE_CHANGED.of(sealedPeriod.run(), column, options.payee));
         }
+    }
+
+    /** Nothing says which of two columns {@code send} was written for. Other periods are read once for a run. */
+    private void requireOnlyOneColumn(Connection connection, List<String> ownColumns) throws SQLException {
+        String own = ownColumns.get(0);
+        List<String> runAndColumn = List.of(sealedPeriod.run(), own);
+        List<String> others = new ArrayList<>(ownColumns);
+        if (!options.checkedPayees.contains(runAndColumn)) {
+            String noteRun = sealedPeriod.ofReleaseNote().run();
+            String prefix = noteRun.substring(0, noteRun.lastIndexOf('/') + 1);
+            for (JobRow note : sealedPeriod.table().readPositions(connection, prefix).values()) {
+                others.add(ReleaseNote.of(note).payeeColumn());
+            }
+        }
+        for (String other : others) {
+            if (other != null && !TransferNames.isSameColumn(own, other)) {
+                throw new PayeeChangedException(Messages.PAYEE_UNNAMED.of(sealedPeriod.run(), other, own));
+            }
+        }
+        options.checkedPayees.add(runAndColumn);
     }
 
     /** A redo may have moved a paid payee to this currency. Returns that payment's amount and currency, or null. */

@@ -71,6 +71,7 @@ public interface Messages {
     Message RECORD_OUTDATED = new Message("record_outdated", "{0} is from an older release: run 'leasectl apply' as its owner");
     Message AMOUNT_NEGATIVE = new Message("amount_negative", "its amount is negative, so nothing was sent");
     Message PAYEE_CHANGED = new Message("payee_changed", "not sent: {0} was sealed or first sent with the payee {1}, and the Sender expects {2}");
+    Message PAYEE_UNNAMED = new Message("payee_changed", "not sent: the job of {0} has released both {1} and {2} as its payee. Give the Sender the column that your send function expects, as its option payee");
     Message NO_OUTBOX = new Message("no_outbox", "this database has no outbox, or one of an earlier release: run 'leasectl apply' or 'leasectl outbox install', or the migration that installs it");
     Message OUTBOX_TOO_OLD = new Message("no_outbox", "a quarantine needs version 3 of the outbox: run 'leasectl apply' or 'leasectl outbox install'");
     Message OUTBOX_UNSUPPORTED = new Message("no_outbox", "the outbox needs PostgreSQL, MySQL or MariaDB; tests on other databases need the test kit");

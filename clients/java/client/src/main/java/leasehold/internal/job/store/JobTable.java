@@ -52,6 +52,12 @@ public class JobTable {
                 select(connection, "run, " + STATE, "part = '' AND run LIKE ? ESCAPE '!'", patternOf(prefix)));
     }
 
+    /** As {@link #readStates}, with the text columns. */
+    public Map<String, JobRow> readPositions(Connection connection, String prefix) throws SQLException {
+        return withoutPrefix(prefix,
+                select(connection, "run, " + VALUES, "part = '' AND run LIKE ? ESCAPE '!'", patternOf(prefix)));
+    }
+
     /** Returns whether a period whose run has the prefix has been written under a fence. */
     public boolean hasAttempts(Connection connection, String prefix) throws SQLException {
         String condition = "part = '' AND fence > 0 AND run LIKE ? ESCAPE '!' LIMIT 1";
