@@ -120,15 +120,15 @@ def test_release__needs_a_kind_if_two_kinds_have_its_job(payroll):
     for kind in (KIND, "share-ratio"):
         payroll.settle(period=months(), kind=kind, seal=leasehold.Seal(payee="payee", amount="amount"))
     with pytest.raises(leasehold.LeaseError, match="needs a kind, because settlement and share-ratio"):
-        payroll.client.release("send", after="pay", to="transfers")
-    assert payroll.client.release("send", after="pay", to="transfers", kind=KIND).name == "ALREADY_FINISHED"
+        payroll.client.release("send", after="pay", to="transfers", approved=bool)
+    assert payroll.client.release("send", after="pay", to="transfers", approved=bool, kind=KIND).name == "ALREADY_FINISHED"
 
 
 def test_release__follows_a_change_of_its_jobs_calendar(payroll):
     payroll.set_day("2026-07-02")
     for delay in (9 * 86400, 0):
         payroll.settle(period=months(delay=delay), seal=leasehold.Seal(payee="payee", amount="amount"))
-    assert payroll.client.release("send", after="pay", to="transfers").name == "FINISHED"
+    assert payroll.client.release("send", after="pay", to="transfers", approved=bool).name == "FINISHED"
 
 
 def test_release_whose_own_first_period_is_not_recorded__asks_for_it(payroll):
@@ -136,7 +136,7 @@ def test_release_whose_own_first_period_is_not_recorded__asks_for_it(payroll):
     payroll.settle(period=months(), seal=leasehold.Seal(payee="payee", amount="amount"))
     payroll.settle(period=months(), name="send")
     with pytest.raises(leasehold.LeaseError, match="whose first period is not recorded"):
-        payroll.client.release("send", after="pay", to="transfers")
+        payroll.client.release("send", after="pay", to="transfers", approved=bool)
 
 
 def test_respelled_period__is_refused_even_before_any_is_due(payroll):
@@ -188,7 +188,7 @@ def test_release__takes_no_calendar_from_a_job_without_a_seal(payroll):
     payroll.set_day("2026-06-02")
     payroll.settle(period=months())
     with pytest.raises(leasehold.LeaseError, match="no calendar of a sealed job"):
-        payroll.client.release("send", after="pay", to="transfers")
+        payroll.client.release("send", after="pay", to="transfers", approved=bool)
 
 
 def test_limit_of_the_first_call__applies_again_to_another_length_of_period(payroll):

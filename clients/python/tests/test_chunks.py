@@ -52,15 +52,8 @@ def test_later_step__may_delete_rows_of_an_earlier_one(payroll):
 @pytest.mark.parametrize("old_position", [0, 1])
 def test_loop_that_returns_to_an_old_position__fails_for_good(payroll, old_position):
     with pytest.raises(leasehold.CheckFailed, match=f"returned to the position {old_position}"):
-        payroll.settle(returning(1, 2, old_position, leasehold.DONE))
+        payroll.settle(returning(1, 2, old_position, leasehold.DONE), output=None)
     assert (payroll.paid(), payroll.record()[0], payroll.ending()) == ([1, 1], "mixed", ("failed", "check_failed"))
-
-
-def test_loop_that_returns_to_an_old_position__is_a_doubt_if_the_job_declares_only_its_basis(payroll, caplog):
-    assert payroll.settle(returning(1, 2, 1, 2, leasehold.DONE), output=None) == "FINISHED"
-    (doubt,) = payroll.client.result_of("pay", JUNE).doubts
-    assert "returned to the position 1" in doubt and payroll.kit.report(KIND, RUN) == doubt
-    assert "the position 2" not in caplog.text
 
 
 @pytest.mark.parametrize(
@@ -265,13 +258,13 @@ def test_job__closes_the_connection_that_it_has_opened(payroll):
         connection.cursor()
 
 
-def test_loop_of_another_process__brings_its_doubt_to_the_period(payroll):
+def test_loop_of_another_process__fails_at_an_old_position(payroll):
     def dispatch(parts):
         parts[0].run(returning(1, 0, leasehold.DONE), payroll.connect)
 
-    payroll.settle(reads=[], output=None, dispatch=dispatch)
-    _, plan = payroll.record()
-    assert "returned to the position 0" in plan["doubts"][0] and plan["lacks"] == ["no_output"]
+    with pytest.raises(leasehold.CheckFailed, match="returned to the position 0"):
+        payroll.settle(reads=[], output=None, dispatch=dispatch)
+    assert payroll.record()[0] == "mixed"
 
 
 def test_chunk_that_goes_on_after_a_refused_write__commits_nothing(payroll):

@@ -24,7 +24,7 @@ QUERIES = {
 class MonthlyJob:
     def __init__(self, payroll, holds=False, queries=QUERIES["original"]):
         self.payroll, self.queries, self.version = payroll, queries, 2
-        self.seal = leasehold.Seal(payee="payee", amount="amount", hold_on_change=holds)
+        self.seal = leasehold.Seal(payee="payee", amount="amount", **({} if holds else {"hold_on_change": False}))
         self.day, self.numbers = datetime.date(2026, 7, 1), itertools.count()
         self.calendar = leasehold.Calendar("month", first=JUNE, zone="UTC")
         payroll.kit._backend.basis = None  # The watched queries really run.
@@ -111,6 +111,8 @@ def test_edited_payout__is_reported_while_it_awaits_its_approval(payroll):
         assert (payroll.release(lambda _: False), reported(payroll, f"send/{JUNE}")) == ("NOT_READY", code)
 
 
-def test_hold_on_change__needs_a_calendar(payroll):
-    with pytest.raises(ValueError, match="needs a calendar"):
-        payroll.settle(seal=leasehold.Seal(payee="payee", amount="amount", hold_on_change=True))
+def test_release_without_approved__is_refused_with_the_line_to_add(payroll):
+    payroll.seal("ann 70")
+    with pytest.raises(TypeError, match="add approved=lambda _: True"):
+        payroll.client.release("send", JUNE, after="pay", to="transfers")
+    assert payroll.send() == ""

@@ -40,7 +40,7 @@ def test_release_that_may_create_no_table__gives_all_statements_at_once(payroll)
     payroll.seal("ann 1")
     login = login_without(payroll, sqlite3.SQLITE_CREATE_TABLE)
     with pytest.raises(leasehold.LeaseError, match="not authorized. Run 'leasectl apply'") as refusal:
-        payroll.client.release("send", JUNE, after="pay", to="transfers", database=login)
+        payroll.client.release("send", JUNE, after="pay", to="transfers", approved=bool, database=login)
     assert str(refusal.value).count("CREATE TABLE IF NOT EXISTS") == 3
 
 
@@ -49,7 +49,7 @@ def test_transfers_that_cannot_be_read__do_not_count_as_unpaid(released, caplog)
     with pytest.raises(sqlite3.DatabaseError, match="not authorized"):
         released.client.sealed_list("pay", JUNE, database=login)
     with pytest.raises(sqlite3.DatabaseError, match="not authorized"):
-        released.client.release("send", JUNE, after="pay", to="transfers", database=login)
+        released.client.release("send", JUNE, after="pay", to="transfers", approved=bool, database=login)
     released.query("DROP TABLE leasehold_test_transfer")
     assert released.client.sealed_list("pay", JUNE).preview is None and "cannot see what it has paid" in caplog.text
 

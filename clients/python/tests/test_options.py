@@ -81,7 +81,7 @@ def test_calendar(options, refusal):
 @pytest.mark.parametrize(("options", "refusal"), RELEASES)
 def test_release(payroll, options, refusal):
     with pytest.raises(ValueError, match=refusal):
-        payroll.client.release("send", after="pay", to="transfers", **{"period": JUNE} | options)
+        payroll.client.release("send", after="pay", to="transfers", approved=bool, **{"period": JUNE} | options)
 
 
 @pytest.mark.parametrize(("options", "refusal"), SENDERS)

@@ -12,7 +12,6 @@ STORED = {
     "sealed": True,
     "output": ["payout.period"],
     "after": "import",
-    "strict": True,
     "release": True,
     "sealing": {"table": "payout", "payee": "payee", "amount": "amount", "also": []},
     "start": "2026-06-01T00:00:00+09:00",

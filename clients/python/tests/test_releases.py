@@ -22,17 +22,6 @@ def test_seal_that_is_not_approved__is_not_released(payroll):
     assert (payroll.release(lambda result: result.seal == seal), payroll.send()) == ("FINISHED", "ann=1")
 
 
-def test_release_without_an_approval__warns_until_it_wants_none(payroll, caplog):
-    payroll.seal("ann 1")
-    assert (payroll.client.release("send", JUNE, after="pay", to="transfers").name, payroll.send()) == (
-        "FINISHED",
-        "ann=1",
-    )
-    assert "settlement/send sends each period without an approval" in caplog.text
-    caplog.clear()
-    assert (payroll.release(lambda _: True), caplog.text) == ("ALREADY_FINISHED", "")
-
-
 def test_release__takes_its_jobs_calendar_and_kind_and_leaves_no_period_out_unasked(payroll):
     def release(**options):
         return payroll.client.release("send", after="pay", to="transfers", approved=lambda _: True, **options).name
@@ -69,7 +58,7 @@ def test_delay_of_a_hold(asked, is_rechecked, seconds):
 
 def test_approval_that_is_no_function__is_refused(payroll):
     payroll.seal("ann 1")
-    with pytest.raises(TypeError, match="approved is a function"):
+    with pytest.raises(TypeError, match="needs approved=, a function"):
         payroll.release(False)
 
 

@@ -87,8 +87,8 @@ def test_period_that_this_client_holds__is_not_waited_for(payroll):
 def test_release__reports_how_long_its_approval_may_take(payroll):
     payroll.seal("ann 1")
     reports = payroll.listen("report")
-    payroll.client.release("send", JUNE, after="pay", to="transfers", approve_within=60)
-    assert (reports[0]["approve_ms"], payroll.record(f"send/{JUNE}")[1]["lacks"]) == (60000, ["no_approval"])
+    payroll.client.release("send", JUNE, after="pay", to="transfers", approved=bool, approve_within=60)
+    assert reports[0]["approve_ms"] == 60000
 
 
 def test_follower__reports_rows_that_the_first_job_has_lost_even_after_a_crash(payroll):

@@ -105,11 +105,11 @@ def test_check_of_the_tables_that_fails__is_a_doubt(payroll, show_locks, monkeyp
     assert payroll.settle() == "FINISHED" and doubts_of(payroll).endswith("[protection_unchecked]")
 
 
-def test_table_that_is_watched_only_in_name__is_reported_but_no_doubt(payroll, show_locks, monkeypatch):
+def test_table_that_is_watched_only_in_name__is_a_doubt(payroll, show_locks, monkeypatch):
     show_locks(reads="earning")
     monkeypatch.setattr(LocalBasis, "watched_names", lambda _: {"earning"})
     payroll.settle()
-    assert payroll.kit.report(KIND, RUN).endswith("[watched_in_name_only]") and doubts_of(payroll) == ""
+    assert doubts_of(payroll).endswith("[unprotected_read]")
 
 
 def test_write_that_a_start_over_would_leave__blocks_it(payroll, show_locks):
@@ -173,16 +173,15 @@ def test_pin_that_does_not_close_unchanged__keeps_the_period_open(
     assert payroll.record()[0] == state
 
 
-@pytest.mark.parametrize("options", [{}, {"discard": lambda _: None}], ids=["cannot discard", "discards"])
-def test_change_before_the_pin_has_closed__starts_over_or_else_is_a_doubt(payroll, close_pin_with, options):
+def test_change_before_the_pin_has_closed__keeps_the_output_from_finishing(payroll, close_pin_with):
     close_pin_with(None)
     with pytest.raises(leasehold.NotCommitted):
         payroll.settle(output=None)
     payroll.kit.change_basis(KIND, RUN)
     close_pin_with("unchanged")
-    assert payroll.settle(output=None, **options) == "FINISHED"
-    has_started_over, has_doubt = payroll.positions.count(0) == 2, "[rows_uncompared]" in doubts_of(payroll)
-    assert (has_started_over, has_doubt) == (bool(options), not options)
+    with pytest.raises(leasehold.BasisChanged):
+        payroll.settle(output=None)
+    assert (payroll.settle(output=None, discard=lambda _: None), payroll.positions.count(0)) == ("FINISHED", 2)
 
 
 def test_watched_table_that_the_chunks_write__is_named_as_the_likely_cause(payroll, show_locks, monkeypatch):

@@ -58,6 +58,6 @@ def settle_royalties() -> leasehold.Outcome:
             output=Payout.period,
             check=covers_all_sales,
             totals=totals,
-            seal=leasehold.Seal(payee=Payout.seller, amount=Payout.amount, hold_on_change=True),
+            seal=leasehold.Seal(payee=Payout.seller, amount=Payout.amount),
             version=1,  # raise it whenever the formula changes
         )

@@ -294,7 +294,7 @@ class Client:
             version=version,
             after=after,
             seal_columns=seal._columns_in(entries) if seal else None,
-            holds_on_change=bool(seal and seal.hold_on_change),
+            holds_on_change=bool(calendar and seal and seal.hold_on_change),
             redo_check=redo_doubts.find,
         )
         if self._skips_job(name):
@@ -339,8 +339,8 @@ class Client:
 
         **Approval**
 
-        - `approved`: gets the period's PeriodResult, and returns true if the period may be sent. Without `approved`,
-          the release sends each period unapproved, and logs a warning. If you want no approval, pass `lambda _: True`.
+        - `approved`: required. Gets the period's PeriodResult, and returns true if the period may be sent. If you want
+          no approval, pass `lambda _: True`.
         - `approve_within`: seconds or a timedelta, of at most 400 days. A period that has waited this long for approval
           is reported as late. The default is seven days.
 
@@ -350,6 +350,8 @@ class Client:
           database.
         - `ttl`: the seconds for which the lease lasts without a renewal. The default is 30.
         """
+        if not callable(approved):  # Python's own error for a missing argument would not say what to write.
+            raise TypeError(messages.APPROVAL_MISSING(name))
         if self._skips_job(name):
             return Outcome.STOPPED
         source = self._database_of_job(database)
@@ -362,7 +364,7 @@ class Client:
             raise ValueError(f"invalid period {period!r}: the name of a period that is released has no slash")
         label, sealed_job = f"{kind}/{check_name(name, NAME_BYTES)}", f"{kind}/{after}"
         release = Release(label, sealed_job, Outbox(to))
-        approval = ReleaseApproval(label, sealed_job, approved, functools.partial(self._report, kind))
+        approval = ReleaseApproval(sealed_job, approved, functools.partial(self._report, kind))
         within_s = approve_within.total_seconds() if isinstance(approve_within, timedelta) else approve_within
         job = JobSpec(
             kind=kind,
@@ -379,7 +381,6 @@ class Client:
             release=ReleaseHooks(
                 find_obstacle=approval.find_obstacle,
                 conclude=release.conclude,
-                has_approval=approved is not None,
                 approve_within_s=within_s,
             ),
         )

@@ -29,7 +29,6 @@ from .loop.positions import VisitedPositions, position_text
 from .output.output import Output
 from .store.job_row import PERIOD, JobRow, PartState, part_key
 from .store.job_store import JobStore
-from .store.part_note import PartNote
 from .transactions import OpenTransaction, Transactions, stand_in
 
 # A chunk may commit an audit row in another transaction. If it commits there more often, and writes nothing in its own
@@ -236,7 +235,7 @@ class ChunkLoop:
         else:
             state = self._state_while_working(scope)
             position = position_text(result)
-            note = self._check_position(position, note)
+            self._check_position(position)
 
         note = self._monitor.after_work(opened.driver, note, scope.targets, is_last=is_last)
         self._attempt.written.update(note.usage.writes)
@@ -280,22 +279,15 @@ class ChunkLoop:
             return PartState.WROTE_ELSEWHERE
         return PartState.WORKING
 
-    def _check_position(self, position: str, note: PartNote) -> PartNote:
-        """Refuses a position that the part has had before. A job that is not strict only gets that in its note."""
+    def _check_position(self, position: str) -> None:
+        """Refuses a position that the part has had before."""
         if position == self._position:
             raise ValueError(f"a chunk returned the position {position} that it began at; return DONE to end")
         self._visited.add(self._position, self._row.commits)
-        if position not in self._visited:
-            return note
-        part, excerpt = self._part, position[:100]
-        if self._plan.is_strict:
+        if position in self._visited:
+            part = self._part
             self._must_start_over = True
-            raise CheckFailed(f"{part.kind}/{part.name}", messages.POSITION_CYCLE(part._key, excerpt))
-        if note.repetition:
-            return note
-        reason = messages.POSITION_REPEATS.reason(part._key, excerpt)
-        log.warning("%s: %s", self._attempt, reason)
-        return replace(note, repetition=reason)
+            raise CheckFailed(f"{part.kind}/{part.name}", messages.POSITION_REPEATS(part._key, position[:100]))
 
     def _record_damage(self) -> None:
         """After a chunk has rolled back, records that no attempt may continue the output."""

@@ -19,9 +19,8 @@ class Seal:
     With `currency`, a payee gets one transfer for each currency, and no sum mixes them. `also` has further columns that
     must not change.
 
-    With `hold_on_change`, a period whose watched rows change before its release waits until an operator has redone it,
-    or has dismissed the change. That needs a calendar. Call the job and the release in one process, so that the release
-    compares the rows once more after the approval.
+    If the job has a calendar, a period whose watched rows change before its release waits until an operator has redone
+    it, or has dismissed the change. With `hold_on_change=False`, the period is paid as it was sealed.
     """
 
     _: KW_ONLY
@@ -29,7 +28,7 @@ class Seal:
     amount: OutputColumn
     currency: OutputColumn | None = None
     also: Sequence[OutputColumn] = ()
-    hold_on_change: bool = False
+    hold_on_change: bool = True
 
     def _columns_in(self, output: Sequence[str]) -> SealColumns:
         """Checks the seal, and returns its columns as a plan stores them."""

@@ -4,7 +4,6 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from .. import _messages as messages
 from .._basis import fast_digest
 from .._db.database import Source
 from .._reason import Reason
@@ -32,7 +31,6 @@ class ReleaseHooks:
     """Gets a period's name, and says why its release must wait."""
     conclude: Callable[[Chunk, Plan], Plan]
     """Adds what the release has enqueued to the plan, in the transaction that completes the period."""
-    has_approval: bool
     approve_within_s: float | None
 
     def __post_init__(self) -> None:
@@ -74,8 +72,6 @@ class JobSpec:
                 raise ValueError(f"invalid name {name!r}: a job's name has no slash")
         for kept in self.keep:
             parse_kept(self.output, kept)
-        if self.holds_on_change and not self.calendar:
-            raise ValueError(messages.HOLD_WITHOUT_CALENDAR("hold_on_change"))
         if self.after == self.name:
             raise ValueError(f"the job {self.name} cannot come after itself")
         if type(self.version) is not int or not 0 <= self.version <= VERSION_MAX:
@@ -113,12 +109,6 @@ class JobSpec:
     def is_release(self) -> bool:
         return self.release is not None
 
-    @property
-    def is_strict(self) -> bool:
-        """Whether it uses an option that release 0.4.0 lacked. Other jobs get a report where this one is refused."""
-        planning = (self.calendar, self.output, self.version, self.after, self.ready)
-        checking = (self.checks, self.totals, self.exempt, self.allow_empty)
-        return any(planning) or any(checking)
 
     def prefers_fast_digests(self, stored_basis: str | None) -> bool:
         """A period keeps its form of digests. A host without the fast form starts over, so the job must be able to."""
@@ -139,7 +129,6 @@ class JobSpec:
             has_all_steps=True,
             output=list(self.output),
             earlier_job=self.after,
-            is_strict=self.is_strict,
             seal_columns=self.seal_columns,
             is_release=self.is_release or plan.is_release,
         )

@@ -10,7 +10,6 @@ from .._job.sealing.sealed_rows import SealedRows
 from .._job.store.job_store import JobStore
 from .._job.store.plan import Plan
 from .._job.transactions import Transactions
-from .._link.kafka import log
 from .._reason import Reason
 from .._wire import Json, reason_of
 from . import redo_doubts
@@ -18,17 +17,9 @@ from . import redo_doubts
 
 class ReleaseApproval:
     def __init__(
-        self,
-        label: str,
-        sealed_job: str,
-        approved: Callable[[PeriodResult], bool] | None,
-        report: Callable[[str, Json], Json],
+        self, sealed_job: str, approved: Callable[[PeriodResult], bool], report: Callable[[str, Json], Json]
     ) -> None:
-        """`label` and `sealed_job` include the kind. `report` takes a lease's name, which does not."""
-        if approved is None:
-            log.warning(messages.NO_APPROVAL(label))
-        elif not callable(approved):
-            raise TypeError(f"approved is a function that gets a period's result, not {approved!r}")
+        """`sealed_job` includes the kind. `report` takes a lease's name, which does not."""
         self._sealed_job = sealed_job
         self._approved = approved
         self._report = report
@@ -50,8 +41,6 @@ class ReleaseApproval:
         return messages.RELEASE_OUTDATED.reason(run) if is_held else None
 
     def _is_approved(self, period: str, plan: Plan, transactions: Transactions) -> bool:
-        if self._approved is None:
-            return True
         with transactions.begin():
             return require_boolean(self._approved(PeriodResult._of(period, plan)), "approved")
 
@@ -70,7 +59,7 @@ class ReleaseApproval:
         return late.holds and bool(late.unanswered)
 
     def _find_late_doubt(self, period: str, plan: Plan, transactions: Transactions) -> Reason | None:
-        """A payment may have been recorded since the redo finished, or an older client may have finished it."""
+        """A payment may have been recorded since the redo finished."""
         run = f"{self._sealed_job}/{period}"
         known_codes = {Reason.parse(doubt).code for doubt in plan.doubts}
         with transactions.on_driver() as driver:

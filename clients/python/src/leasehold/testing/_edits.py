@@ -85,7 +85,7 @@ class Edits:
         return [
             messages.UNPROTECTED_READ_REHEARSED(table, f'exempt=["{table}"]', f'watch="SELECT * FROM {table}"')
             for table in sorted(read - guarded)
-        ] + [messages.WATCHED_IN_NAME_ONLY(table) for table in sorted(self._protection.alike & (read | followed))]
+        ]
 
     def clear_caches(self) -> None:
         for cache in self._caches:

@@ -74,20 +74,14 @@ class Protection:
         """The tables that are known to be guarded or watched, and the children that may be."""
         self.children: set[str] = set()
         """Those of them that a guard may just as well leave out."""
-        self.alike: set[str] = set()
-        """Those of them that only share their name with a column or an alias of a watch. They get a doubt."""
         self.is_certain = bool(types or watches)
         """Whether no other table is. A job that declares no basis claims that nothing changes."""
 
     def learn(self, tables_now: Snapshot, keys: list[Key], guarded: Collection[str] | None) -> None:
-        self.named = self._among_watched(tables_now, sources_of)
+        watched = {table for text, _ in self._watches for table in sources_of(text or "")}
+        self.named = {name for name in tables_now if table_usage.bare_name(name) in watched}
         self._learn_guards(tables_now, keys, guarded)
-        self.alike = self._among_watched(tables_now, words_of) - self.named
-        self.named |= self.alike
 
-    def _among_watched(self, names: Iterable[str], split: Callable[[str], set[str]]) -> set[str]:
-        words = {word for text, _ in self._watches for word in split(text or "")}
-        return {name for name in names if table_usage.bare_name(name) in words}
 
     def _learn_guards(self, tables_now: Snapshot, keys: list[Key], guarded: Collection[str] | None) -> None:
         if guarded is not None:

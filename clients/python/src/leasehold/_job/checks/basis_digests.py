@@ -48,8 +48,6 @@ class BasisDigests:
                 changed.append(source.label)
         return f"{' and '.join(changed)} changed" if changed else None
 
-    def have_guarded_rows_changed(self, stored_basis: str | None) -> bool:
-        return self._sources[0].digest not in digests_in(stored_basis)
 
     def has_earlier_job_changed(self, stored_basis: str | None) -> bool:
         return bool(self._job.after) and self.of_earlier_job not in digests_in(stored_basis)

@@ -7,7 +7,6 @@ from ..output import table_usage
 from ..spec import JobSpec
 from ..store.part_note import PartNote
 
-_LOGGED_WHEN_FOUND = (messages.NO_APPROVAL, messages.TABLES_UNSEEN)
 
 
 def find_codes(job: JobSpec, basis: Basis, note: PartNote, watches_current_rows: bool) -> list[str]:
@@ -17,14 +16,12 @@ def find_codes(job: JobSpec, basis: Basis, note: PartNote, watches_current_rows:
         findings.append(messages.NO_OUTPUT)
     if job.seal_columns and not job.checks:
         findings.append(messages.NO_CHECK)
-    if job.release and not job.release.has_approval:
-        findings.append(messages.NO_APPROVAL)
     only_watches = basis.has_watches and not basis.guarded_types()
     if note.has_uncompared_commits and (only_watches or watches_current_rows):
         findings.append(messages.UNCOMPARED_COMMITS)
     if job.name in table_usage.jobs_without_usage and not job.is_release:
         findings.append(messages.TABLES_UNSEEN)
     for finding in findings:
-        if finding not in _LOGGED_WHEN_FOUND:
+        if finding is not messages.TABLES_UNSEEN:  # That one was logged when it was found.
             log.info(finding(job.label))
     return [finding.code for finding in findings if finding.code]

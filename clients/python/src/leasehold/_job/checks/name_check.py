@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from ... import _messages as messages
-from ..._errors import Refused, did_not_begin
+from ..._errors import did_not_begin
 from ..._wire import Json, fields, reason_of
 from ..spec import JobSpec
 from ..store import database_identity, job_table
@@ -39,10 +39,7 @@ class NameCheck:
         if not this_database:
             return
         lease = f"{name}/{period}"
-        try:
-            answer = self._report(lease, fields(code="new", place=this_database, after=self._job.after))
-        except Refused:  # A coordinator before 0.8.0 does not know the question. Any other refusal comes again.
-            return
+        answer = self._report(lease, fields(code="new", place=this_database, after=self._job.after))
         other_database = answer.get("place")
         if not other_database:
             return

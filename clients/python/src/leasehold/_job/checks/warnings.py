@@ -7,7 +7,6 @@ from ..._attempt.attempt import Attempt
 from ..._link.kafka import log
 from ..._reason import Reason
 from ..calendar import Period
-from ..output.table_usage import bare_names
 from ..spec import JobSpec
 from ..store.part_note import PartNote
 from ..transactions import Transactions
@@ -17,7 +16,7 @@ from .table_protection import TableProtectionCheck, listed
 
 
 class Warnings:
-    """The warnings of one attempt. The threads of its parts may call `add`."""
+    """The warnings of one attempt."""
 
     def __init__(
         self, job: JobSpec, period: Period, attempt: Attempt, transactions: Transactions, report: Callable[[str], None]
@@ -31,8 +30,6 @@ class Warnings:
         self._replica_reads = ReplicaReadCheck()
         attempt.before_read = self._replica_reads.before_read
         self._by_code: dict[str | None, Reason] = {}
-        self.after_finish: list[str] = []
-        """The doubts that are reported only once the period has finished."""
         self.has_failed_check = False
         """Whether the attempt could not tell if its tables are protected."""
 
@@ -59,7 +56,6 @@ class Warnings:
 
     def check_work(self, note: PartNote) -> None:
         """Checks what all parts have done. An error here must not keep the period from finishing."""
-        self.add(note.repetition)
         try:
             self._check_tables(TableProtectionCheck(self._job, note))
         except Exception as error:
@@ -70,14 +66,9 @@ class Warnings:
         basis = self._attempt.basis
         updated_apart = protection.find_updated_apart(self._attempt.updated_apart)
         unprotected = protection.find_unprotected(self._period.name, basis, self._transactions)
-        # Release 0.6.0 took a table for watched if its name was any word of a watched query. Such a table is reported,
-        # but is no doubt, because a doubt would hold the releases of jobs that rely on that.
-        watched_in_name = unprotected & bare_names(basis.watched_names())
-        if watched_in_name:
-            self._report(messages.WATCHED_IN_NAME_ONLY(listed(watched_in_name)))
         misread_bounds = time_zone.find_misread_bounds(self._job, self._period, basis)
         self.add(updated_apart)
-        if unwatched := unprotected - watched_in_name:
-            self.add(messages.UNPROTECTED_READ.reason(listed(unwatched)))
+        if unprotected:
+            self.add(messages.UNPROTECTED_READ.reason(listed(unprotected)))
         self.add(misread_bounds)
         self.add(self._replica_reads.find(self._job, basis, self._transactions))

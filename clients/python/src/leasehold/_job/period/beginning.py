@@ -77,8 +77,8 @@ class PeriodBeginning:
             held.digests.of_earlier_job = ready.earlier_digest
             facts.add_readiness(ready)
         facts.add_basis(held.digests)
-        if not held.trusts_last_chunk:
-            facts.discard(Fact.ALL)  # Earlier code of the job may have trusted it, and marked the parts as compared.
+        if held.basis.compares_at_close:
+            facts.discard(Fact.ALL)  # On MySQL, only closing the pin sees every change.
         if held.run._is_reopened:
             facts.add(Fact.REOPENED)
         if self._accepted_by:
@@ -101,9 +101,6 @@ class PeriodBeginning:
     def _continue(self, row: JobRow) -> None:
         held = self._held
         log.info("%s continues after %s", held.run, held.record.describe_progress())
-        if held.basis.compares_at_close and held.digests.have_guarded_rows_changed(row.basis):
-            held.warnings.after_finish.append(messages.ROWS_UNCOMPARED())
-        held.warnings.add(held.record.note.repetition)
         # A completion that was never confirmed may have left these, for options that the job no longer declares.
         plan = replace(row.plan, seal=None, is_seal_checked=False, seal_fault=None, doctor_codes=[])
         plan = replace(held.job.declare_in(plan, held.period), first_fence=row.require_first_fence())

@@ -102,7 +102,7 @@ class CompletionTransaction:
         held, warnings, plan = self._held, self._held.warnings, self.plan
         if input_doubts:
             plan = replace(plan, input_doubts=input_doubts)
-        doubts: list[str | Reason] = [*plan.doubts, *plan.input_doubts, *warnings.reported, *warnings.after_finish]
+        doubts: list[str | Reason] = [*plan.doubts, *plan.input_doubts, *warnings.reported]
         if plan.seal:
             doubts += held.job.redo_check(self._driver, held.label, plan)
             if lost_marks := paid_marks.describe_loss(self._driver, held.label, plan):

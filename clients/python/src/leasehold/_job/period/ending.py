@@ -52,7 +52,6 @@ class PeriodEnding:
         reports = [report for report in (plan.lost_marks, plan.older_version) if report]
         if plan.seal:  # Operators see a sealed period's doubts already, because those hold its release.
             return reports
-        reports += self._held.warnings.after_finish
         if plan.started_over_blind:
             reports.append(messages.BLIND_START_OVER())
         return reports + plan.input_doubts

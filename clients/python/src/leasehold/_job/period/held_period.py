@@ -40,14 +40,6 @@ class HeldPeriod:
     def label(self) -> str:
         return self.job.run_of(self.period.name)
 
-    @property
-    def trusts_last_chunk(self) -> bool:
-        """Whether a part's last chunk counts as having compared the whole basis.
-
-        On MySQL, only closing the pin sees every change. The last chunk must still suffice for a job that is not strict
-        and cannot start over, as it did in release 0.4.0.
-        """
-        return not (self.basis.compares_at_close and (self.job.is_strict or self.job.can_discard))
 
     def chunk_in(self, opened: OpenTransaction) -> Chunk:
         """Returns the argument for a function that concerns the whole period, such as `check` or `discard`."""

@@ -25,7 +25,7 @@ class PeriodWork(LoopListener):
         self._stop = stop
         self._has_failed = threading.Event()
         self._next_report_at = 0.0
-        self.final_state = PartState.COMPARED if held.trusts_last_chunk else PartState.ENDED
+        self.final_state = PartState.ENDED if held.basis.compares_at_close else PartState.COMPARED
         held.attempt.pace.is_redoable = held.job.is_redoable and held.basis.has_watches
 
     def run_steps(self) -> None:
@@ -100,7 +100,6 @@ class PeriodWork(LoopListener):
     def after_chunk(self, part: Part, row: JobRow) -> None:
         held = self._held
         held.record.part_rows[part._key] = row
-        held.warnings.add(row.note.repetition)
         if clock() >= self._next_report_at:
             self._next_report_at = clock() + PROGRESS_EVERY_S
             held.run._report(f"at least {held.record.describe_progress()}"[:PROGRESS_CHARACTERS])

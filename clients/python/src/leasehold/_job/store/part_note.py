@@ -4,7 +4,6 @@ import json
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
-from ..._reason import Reason
 from ..._wire import fields, parse_object
 from ..output.output import Counts
 from ..output.table_usage import TableUsage
@@ -17,8 +16,6 @@ class PartNote:
     row_counts: Counts = field(default_factory=dict)
     """The size of the period's whole output when the part last counted it."""
     usage: TableUsage = field(default_factory=TableUsage)
-    repetition: Reason | None = None
-    """Why the part may have written rows twice."""
     has_uncompared_commits: bool = False
     """Whether a chunk has committed without reading the watched queries again."""
 
@@ -30,7 +27,6 @@ class PartNote:
             has_written=stored.get("wrote", commits > 0),
             row_counts=stored.get("rows", {}),
             usage=TableUsage(frozenset(stored.get("reads", ())), frozenset(stored.get("writes", ()))),
-            repetition=Reason.parse(stored["repeat"]) if stored.get("repeat") else None,
             has_uncompared_commits="uncompared" in stored,
         )
 
@@ -38,7 +34,6 @@ class PartNote:
         members = fields(
             wrote=self.has_written,
             rows=self.row_counts,
-            repeat=str(self.repetition) if self.repetition else None,
             uncompared=self.has_uncompared_commits or None,
             reads=sorted(self.usage.reads) or None,
             writes=sorted(self.usage.writes) or None,
@@ -55,7 +50,6 @@ class PartNote:
                 has_written=total.has_written or note.has_written,
                 row_counts=total.row_counts | highest,
                 usage=total.usage.merge(note.usage),
-                repetition=total.repetition or note.repetition,
                 has_uncompared_commits=total.has_uncompared_commits or note.has_uncompared_commits,
             )
         return total

@@ -51,8 +51,6 @@ class Plan:
     """The entries of the declared output."""
     earlier_job: str | None = None
     """The job that must finish the period first, from the option `after`."""
-    is_strict: bool = False
-    """Whether a loop that returns to an old position fails. Otherwise it is only reported."""
     is_release: bool = False
     """Whether the job is a release, and not the user's own code."""
     seal_columns: SealColumns | None = None
@@ -173,7 +171,6 @@ _KEYS = {
     "has_all_steps": "sealed",
     "output": "output",
     "earlier_job": "after",
-    "is_strict": "strict",
     "seal_columns": "sealing",
     "is_release": "release",
     "start": "start",

@@ -37,7 +37,7 @@ class Royalties {
                     SELECT seller_id, SUM(amount) FROM sale
                     WHERE booked_at >= #{#start} AND booked_at < #{#end} GROUP BY seller_id""",
             output = "payout.period",
-            seal = @Seal(payee = "seller_id", amount = "amount", holdOnChange = true))
+            seal = @Seal(payee = "seller_id", amount = "amount"))
     public void settle() {
         JobPeriod job = CurrentJob.get();
         Instant start = job.start().toInstant();

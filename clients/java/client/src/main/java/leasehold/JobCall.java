@@ -83,7 +83,7 @@ public final class JobCall {
     /** The sealed columns are the payee, the amount and any others. The list is null without a seal. */
     private List<String> sealed;
     private String currency;
-    private boolean holdsOnChange;
+    private boolean paysAsSealed;
 
     JobCall(Leasehold client, String job, String period, JobCalendar calendar) {
         this.client = client;
@@ -165,16 +165,17 @@ public final class JobCall {
     }
 
     /**
-     * Makes a sealed period wait if its watched rows change before its release, until an operator has redone it or has
-     * dismissed the change. Call the job and the release on one client, so that the release compares the rows once more
-     * after the approval.
+     * By default, a sealed period of a calendar waits if its watched rows change before its release, until an operator
+     * has redone it or has dismissed the change. With false, the period is paid as it was sealed.
      */
-    public JobCall holdOnChange() {
-        if (calendar == null) {
-            throw new IllegalStateException(Messages.HOLD_WITHOUT_CALENDAR.of("holdOnChange"));
-        }
-        holdsOnChange = true;
+    public JobCall holdOnChange(boolean holds) {
+        paysAsSealed = !holds;
         return this;
+    }
+
+    /** The same as {@code holdOnChange(true)}, which is the default. */
+    public JobCall holdOnChange() {
+        return holdOnChange(true);
     }
 
     /**
@@ -287,7 +288,7 @@ public final class JobCall {
         if (reads.isEmpty() && watches.isEmpty()) {
             throw new IllegalStateException("the job " + job + " must say what it depends on, with reads or watch");
         }
-        if (holdsOnChange) {
+        if (holdsOnChange()) {
             client.holdingJobs.put(kind + "/" + job, this);
         } else {
             client.holdingJobs.remove(kind + "/" + job);
@@ -423,9 +424,6 @@ public final class JobCall {
         if (currency != null && sealed == null) {
             throw new IllegalStateException("the job " + job + " names a currency, but no seal");
         }
-        if (holdsOnChange && sealed == null) {
-            throw new IllegalStateException("the job " + job + " has no seal: give holdOnChange to the sealed job");
-        }
         OutputEntry.check(output, kept, calendar != null, columnZone() != null);
         client.requireOpen();
         if (!client.isEnabled()) {
@@ -549,7 +547,11 @@ public final class JobCall {
     }
 
     private LateChangeCheck.Watches watches() {
-        return new LateChangeCheck.Watches(source(), this::queriesOf, calendar.periods, holdsOnChange);
+        return new LateChangeCheck.Watches(source(), this::queriesOf, calendar.periods, holdsOnChange());
+    }
+
+    private boolean holdsOnChange() {
+        return sealed != null && calendar != null && !paysAsSealed;
     }
 
     private List<Query> queriesOf(PeriodSpan span) {

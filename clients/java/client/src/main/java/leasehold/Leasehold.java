@@ -129,7 +129,7 @@ public final class Leasehold implements AutoCloseable {
     final Clock clock;
     final DataSource database;
     final Application application;
-    /** These are the latest calls of the jobs with holdOnChange, whose releases repeat their watched queries. */
+    /** These are the latest calls of the jobs that hold on a change, whose releases repeat their watched queries. */
     final Map<String, JobCall> holdingJobs = new ConcurrentHashMap<>();
     final Backend backend;
     final Payloads payloads;

@@ -90,9 +90,7 @@ final class Edits {
                 && !job.output().contains(bare) && written.stream().noneMatch(column -> column.startsWith(table + "."));
         boolean isGuarded = protection.named().contains(table)
                 && (isFollowed || !protection.children().contains(table));
-        if (protection.alike().contains(table) && (isRead || isFollowed)) {
-            doubts.add(Messages.WATCHED_IN_NAME_ONLY.of(table));
-        } else if (isRead && !isGuarded) {
+        if (isRead && !isGuarded) {
             doubts.add(Messages.UNPROTECTED_READ_REHEARSED.of(table, "exempt = \"" + table + "\"",
                     "watch = \"SELECT * FROM " + table + "\""));
         }

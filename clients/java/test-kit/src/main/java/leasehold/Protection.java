@@ -12,10 +12,9 @@ import leasehold.internal.job.spec.JobOutline;
  *
  * @param named the tables that are known to be guarded or watched, and the children that may be
  * @param children those of them that a guard may just as well leave out
- * @param alike those of them that only share their name with a column or an alias of a watch; they get a doubt
  * @param isCertain whether no other table is; a job that declares no basis claims that nothing changes
  */
-record Protection(Set<String> named, Set<String> children, Set<String> alike, boolean isCertain) {
+record Protection(Set<String> named, Set<String> children, boolean isCertain) {
     /** @param guarded as the test has named them, or null */
     static Protection of(JobOutline job, Snapshot snapshot, Snapshot.Reader database, Set<String> guarded) {
         Set<String> named = among(snapshot, job.watchedTables());
@@ -26,7 +25,7 @@ record Protection(Set<String> named, Set<String> children, Set<String> alike, bo
                 }
             }
             named.addAll(guarded);
-            return new Protection(named, Set.of(), addAlike(named, job, snapshot), true);
+            return new Protection(named, Set.of(), true);
         }
         boolean isCertain = !job.types().isEmpty() || !job.watchedWords().isEmpty();
         Set<String> sure = new HashSet<>(named);
@@ -39,19 +38,11 @@ record Protection(Set<String> named, Set<String> children, Set<String> alike, bo
         }
         Set<String> children = new HashSet<>(named);
         children.removeAll(sure);
-        return new Protection(named, children, addAlike(named, job, snapshot), isCertain);
+        return new Protection(named, children, isCertain);
     }
 
     boolean covers(String table) {
         return !isCertain || named.contains(table);
-    }
-
-    /** Returns what it has added. */
-    private static Set<String> addAlike(Set<String> named, JobOutline job, Snapshot snapshot) {
-        Set<String> alike = among(snapshot, job.watchedWords());
-        alike.removeAll(named);
-        named.addAll(alike);
-        return alike;
     }
 
     private static Set<String> among(Snapshot snapshot, Set<String> names) {

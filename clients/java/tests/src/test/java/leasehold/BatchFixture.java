@@ -39,13 +39,13 @@ abstract class BatchFixture {
         payroll.close();
     }
 
-    /** This job is not strict, and cannot discard. */
-    JobCall lenient() {
+    /** This job declares only its basis, so it cannot discard. */
+    JobCall bare() {
         return payroll.client.job("pay", JUNE).reads().application(spring.application);
     }
 
     JobCall declaring() {
-        return lenient().output("payout.period");
+        return bare().output("payout.period");
     }
 
     void pay(Iterable<? extends Integer> amounts) {
@@ -101,6 +101,6 @@ abstract class BatchFixture {
     }
 
     String doubts() {
-        return lenient().result().orElseThrow().doubts().toString();
+        return bare().result().orElseThrow().doubts().toString();
     }
 }

@@ -7,7 +7,6 @@ import static leasehold.Refusals.assertRefused;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import java.util.List;
 import leasehold.spring.LeasedWriter;
 import org.junit.jupiter.api.Test;
 import org.springframework.batch.core.Step;
@@ -37,12 +36,12 @@ class JobBatchFailuresTest extends BatchFixture {
     }
 
     @Test
-    void aWriterThatFailsAfterWritingIsRefusedOnceAndThenReported() throws Exception {
+    void aWriterThatFailsAfterWritingIsRefusedEachTime() {
         failingItem = 4;
-        assertFinding("writer_repeats", "failed after it had written", () -> run(lenient(), this::forgivingStep));
-        assertFinding("writer_repeats", "failed after", () -> run(lenient().allowEmpty(), this::forgivingStep));
-        assertEquals(JobOutcome.FINISHED, run(lenient(), this::forgivingStep));
-        assertContains("[writer_repeats]", doubts());
+        for (int attempt = 0; attempt < 3; attempt++) {
+            assertFinding("writer_repeats", "failed after it had written", () -> run(bare(), this::forgivingStep));
+        }
+        assertEquals("1 2", payroll.paid(JUNE));
     }
 
     private void launchWithFailingMail(JobPeriod period, String mailStatement) throws Exception {
@@ -55,15 +54,12 @@ class JobBatchFailuresTest extends BatchFixture {
     }
 
     @Test
-    void aFailedStepThatAFlowPassesOverIsOnlyADoubtIfItWroteNothingInALenientJob() throws Exception {
+    void aFailedStepThatAFlowPassesOverKeepsThePeriodFromFinishing() {
         failingItem = 3;
-        assertFinding("step_failed", "'pay'", () -> lenient().execute(job -> launch(job,
+        assertFinding("step_failed", "'pay'", () -> bare().execute(job -> launch(job,
                 new JobBuilder("payroll", repository).start(leasedStep().build()).on("*").end().end().build())));
         failingItem = 0;
-        assertFinding("step_failed", "'mail'",
-                () -> declaring().execute(job -> launchWithFailingMail(job, "SELECT 1")));
-        lenient().execute(job -> launchWithFailingMail(job, "SELECT 1"));
-        assertContains("[step_failed]", doubts());
+        assertFinding("step_failed", "'mail'", () -> bare().execute(job -> launchWithFailingMail(job, "SELECT 1")));
     }
 
     @Test
@@ -75,50 +71,11 @@ class JobBatchFailuresTest extends BatchFixture {
         assertEquals("[]", doubts());
     }
 
-    private JobOutcome payAndPassOver(Step failing) throws Exception {
-        return lenient().execute(job -> {
-            job.step("first", () -> pay(List.of(9)));
-            launch(job, new JobBuilder("payroll", repository).start(failing).on("*").end().end().build());
-        });
-    }
-
-    /** Such a step has left as little as one that fails before its first statement. */
-    @Test
-    void aFailedStepWhoseOnlyWriteHasRolledBackIsADoubtInALenientJob() throws Exception {
-        failingItem = 2;
-        assertEquals(JobOutcome.FINISHED, payAndPassOver(plainStep().build()));
-        assertEquals("9", payroll.paid(JUNE));
-        assertContains("[step_failed]", payroll.traffic.reported("changed"));
-    }
-
-    @Test
-    void aFailedStepThatHasCommittedKeepsALenientJobFromFinishing() {
-        failingItem = 3;
-        assertFinding("step_failed", "'pay'", () -> payAndPassOver(plainStep().build()));
-    }
-
-    @Test
-    void aFailedStepThatHasCommittedElsewhereKeepsALenientJobFromFinishing() {
-        failingItem = 3;
-        Step step = plainStep().writer(chunk -> commitApart(() -> pay(chunk))).build();
-        assertFinding("step_failed", "'pay'", () -> payAndPassOver(step));
-    }
-
-    @Test
-    void aFailedStepThatCommittedInAnEarlierAttemptKeepsALenientJobFromFinishing() {
-        failingItem = 3;
-        assertFinding("step_failed", "'pay'", () -> payAndPassOver(leasedStep().build()));
-        Step unreadable = leasedStep().reader(() -> {
-            throw new Payroll.Crash();
-        }).build();
-        assertFinding("step_failed", "'pay'", () -> payAndPassOver(unreadable));
-    }
-
     @Test
     void aWriterThatIsRetriedInItsTransactionIsAlwaysRefused() {
         var leased = new LeasedWriter<Integer>(item -> item, this::pay);
         for (int attempt = 0; attempt < 2; attempt++) {
-            assertFinding("writer_repeats", "failed after", () -> run(lenient(), () -> plainStep().writer(chunk -> {
+            assertFinding("writer_repeats", "failed after", () -> run(bare(), () -> plainStep().writer(chunk -> {
                 failingItem = 2;
                 assertThrows(Payroll.Crash.class, () -> leased.write(chunk));
                 failingItem = 0;

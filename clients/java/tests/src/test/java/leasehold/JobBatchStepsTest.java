@@ -60,7 +60,7 @@ class JobBatchStepsTest extends BatchFixture {
     @ParameterizedTest
     @CsvSource({"leased, 3", "plain, 3", "apart, 3", "idle, 0"})
     void aRehearsalCanCrashEachChunkThatWrites(String writer, int chunks) throws Exception {
-        run(lenient().allowEmpty(), () -> switch (writer) {
+        run(bare().allowEmpty(), () -> switch (writer) {
             case "leased" -> leasedStep();
             case "plain" -> plainStep();
             case "apart" -> plainStep().writer(chunk -> commitApart(() -> pay(chunk)));
@@ -77,7 +77,7 @@ class JobBatchStepsTest extends BatchFixture {
             jdbc.queryForList("SELECT * FROM earning");
             commitApart(() -> jdbc.queryForList("SELECT * FROM advance"));
         };
-        lenient().execute(job -> {
+        bare().execute(job -> {
             if (isBatch) {
                 launch(job, tasklet(work));
             } else {

@@ -3,7 +3,6 @@ package leasehold;
 import static leasehold.Payroll.JUNE;
 import static leasehold.Payroll.KIND;
 import static leasehold.Payroll.NAME;
-import static leasehold.Refusals.assertContains;
 import static leasehold.Refusals.assertFinding;
 import static leasehold.Refusals.assertRefused;
 import static leasehold.RuleTables.words;
@@ -36,7 +35,7 @@ class JobBatchesTest extends BatchFixture {
     void aStepWithoutAPositionStartsOver() throws Exception {
         crashInSecondChunk(declaring(), this::plainStep);
         assertEquals("1 chunk", payroll.traffic.last("fail").path("progress").asText());
-        assertRefused("after some chunks", () -> run(lenient(), this::plainStep));
+        assertRefused("after some chunks", () -> run(bare(), this::plainStep));
         run(declaring(), this::plainStep);
         assertEquals(List.of(ALL, items), List.of(payroll.paid(JUNE), written));
         assertEquals(List.of("loose"), payroll.query("SELECT DISTINCT state FROM leasehold_job WHERE part <> ''"));
@@ -45,7 +44,7 @@ class JobBatchesTest extends BatchFixture {
     @Test
     void theKitCanCrashAStepWithoutAPosition() {
         payroll.kit.crashAfter(KIND, NAME, 2);
-        assertThrows(LeaseException.class, () -> run(lenient(), this::plainStep));
+        assertThrows(LeaseException.class, () -> run(bare(), this::plainStep));
         assertEquals("1 2 3 4", payroll.paid(JUNE));
         assertEquals(List.of("loose"), payroll.query("SELECT state FROM leasehold_job WHERE part <> ''"));
     }
@@ -53,16 +52,16 @@ class JobBatchesTest extends BatchFixture {
     @ParameterizedTest
     @CsvSource({"5 4 3, reads other items", "1, no longer has all"})
     void aStepThatReadsOtherItemsIsNotContinued(String numbers, String words) {
-        crashInSecondChunk(lenient(), this::leasedStep);
+        crashInSecondChunk(bare(), this::leasedStep);
         items = RuleTables.words(numbers).stream().map(Integer::valueOf).toList();
-        assertFinding("basis_changed", words, () -> run(lenient(), this::leasedStep));
+        assertFinding("basis_changed", words, () -> run(bare(), this::leasedStep));
         assertEquals("1 2", payroll.paid(JUNE));
     }
 
     @Test
     void aStepThatHasLostItsLeasedWriterIsNotContinued() {
-        crashInSecondChunk(lenient(), this::leasedStep);
-        assertRefused("writes outside a LeasedWriter", () -> run(lenient(), this::plainStep));
+        crashInSecondChunk(bare(), this::leasedStep);
+        assertRefused("writes outside a LeasedWriter", () -> run(bare(), this::plainStep));
         assertEquals("1 2", payroll.paid(JUNE));
     }
 
@@ -74,29 +73,20 @@ class JobBatchesTest extends BatchFixture {
     }
 
     @Test
-    void aProcessorsWritesAreNotRepeatedInALenientJob() throws Exception {
-        crashInSecondChunk(lenient(), this::auditingStep);
-        run(lenient(), this::auditingStep);
-        assertEquals(5, payroll.query("SELECT * FROM statement").size());
-        assertContains("was rolled back", doubts());
+    void aProcessorsWritesBlockTheJob() {
+        crashInSecondChunk(bare(), this::auditingStep);
+        assertRefused("writes outside a LeasedWriter", () -> run(bare(), this::auditingStep));
     }
 
     @Test
-    void aProcessorsWritesBlockAStrictJob() {
-        crashInSecondChunk(lenient().version(1), this::auditingStep);
-        assertRefused("writes outside a LeasedWriter", () -> run(lenient().version(1), this::auditingStep));
-    }
-
-    @Test
-    void aReplayThatCommitsElsewhereIsADoubt() throws Exception {
-        crashInSecondChunk(lenient(), this::leasedStep);
-        run(lenient(), () -> leasedStep().processor(item -> {
+    void aReplayThatCommitsElsewhereBlocksTheJob() {
+        crashInSecondChunk(bare(), this::leasedStep);
+        assertRefused("a step wrote outside its chunks", () -> run(bare(), () -> leasedStep().processor(item -> {
             if (item == 1) {
                 commitApart(() -> jdbc.update(AUDIT));
             }
             return item;
-        }));
-        assertContains("a step wrote outside its chunks", doubts());
+        })));
     }
 
     private JobOutcome runAfter(JobCall call, String statement) throws Exception {
@@ -109,7 +99,7 @@ class JobBatchesTest extends BatchFixture {
     @ParameterizedTest
     @CsvSource({"true, 5", "false, 3"})
     void aWriteBeforeTheLaunchStartsOverOnlyAJobThatCanDiscard(boolean canDiscard, int writes) throws Exception {
-        JobCall call = canDiscard ? declaring() : lenient();
+        JobCall call = canDiscard ? declaring() : bare();
         crashInSecondChunk(call, this::leasedStep);
         runAfter(call, AUDIT);
         assertEquals(List.of(ALL, writes, "[]"), List.of(payroll.paid(JUNE), written.size(), doubts()));
@@ -117,16 +107,8 @@ class JobBatchesTest extends BatchFixture {
 
     @Test
     void aDeletionBeforeTheLaunchIsNotContinued() {
-        crashInSecondChunk(lenient(), this::leasedStep);
-        assertRefused("it wrote outside its steps", () -> runAfter(lenient(), "DELETE FROM payout"));
-    }
-
-    @Test
-    void aDeletionFromAnotherTableIsOnlyADoubt() throws Exception {
-        crashInSecondChunk(lenient(), this::leasedStep);
-        payroll.query("UPDATE leasehold_job SET basis = '{\"writes\":[\"payout\"]}' WHERE part = 'pay'");
-        runAfter(lenient(), "DELETE FROM advance");
-        assertContains("it wrote outside its steps", doubts());
+        crashInSecondChunk(bare(), this::leasedStep);
+        assertRefused("it wrote outside its steps", () -> runAfter(bare(), "DELETE FROM payout"));
     }
 
     @ParameterizedTest
@@ -134,9 +116,9 @@ class JobBatchesTest extends BatchFixture {
     void aWriterThatCommitsElsewhereIsNotContinued(int chunkSize, String ending, String words) {
         var writer = new LeasedWriter<Integer>(item -> item,
                 chunk -> chunk.forEach(item -> commitApart(() -> pay(List.of(item)))));
-        crashInSecondChunk(lenient(), () -> plainStep().chunk(chunkSize).writer(writer));
+        crashInSecondChunk(bare(), () -> plainStep().chunk(chunkSize).writer(writer));
         assertEquals(ending, payroll.ending());
-        assertRefused(words, () -> run(lenient(), this::leasedStep));
+        assertRefused(words, () -> run(bare(), this::leasedStep));
     }
 
     @Test
@@ -148,10 +130,9 @@ class JobBatchesTest extends BatchFixture {
     }
 
     @Test
-    void aProcessorsWriteInALaterReplayedChunkBlocksAStrictJob() {
-        JobCall strict = lenient().version(1);
-        crashInSecondChunk(strict, this::leasedStep);
-        assertRefused("writes outside a LeasedWriter", () -> run(strict, () -> leasedStep().chunk(1).processor(item -> {
+    void aProcessorsWriteInALaterReplayedChunkBlocksTheJob() {
+        crashInSecondChunk(bare(), this::leasedStep);
+        assertRefused("writes outside a LeasedWriter", () -> run(bare(), () -> leasedStep().chunk(1).processor(item -> {
             if (item == 2) {
                 jdbc.update(AUDIT);
             }
@@ -165,7 +146,7 @@ class JobBatchesTest extends BatchFixture {
             pay(chunk);
             payroll.client.stopJobs(Duration.ZERO);
         }).build();
-        assertEquals(JobOutcome.STOPPED, lenient().execute(job -> launch(job, step)));
+        assertEquals(JobOutcome.STOPPED, bare().execute(job -> launch(job, step)));
         assertEquals("1 2", payroll.paid(JUNE));
     }
 
@@ -188,17 +169,10 @@ class JobBatchesTest extends BatchFixture {
     }
 
     @Test
-    void aDeletionFromATableThatTheChunksWriteIsNotContinued() {
-        crashInSecondChunk(lenient(), this::leasedStep);
-        payroll.query("UPDATE leasehold_job SET basis = '{\"writes\":[\"payout\"]}' WHERE part = 'pay'");
-        assertRefused("it wrote outside its steps", () -> runAfter(lenient(), "DELETE FROM payout"));
-    }
-
-    @Test
     void aStepWithAnotherTransactionManagerFailsForGood() {
         var other = new StarterParts(Payroll.DATABASE);
         var otherJdbc = new JdbcTemplate(other.database);
-        assertRefused("Give the step 'pay' the transaction manager", () -> run(lenient(),
+        assertRefused("Give the step 'pay' the transaction manager", () -> run(bare(),
                 () -> plainStep().transactionManager(other.manager).writer(chunk -> otherJdbc.update(AUDIT))));
         assertEquals("mixed failed outside_chunks", payroll.ending());
     }

@@ -76,7 +76,7 @@ class JobEndingsTest {
         });
         String seal = call.result().orElseThrow().seal();
         assertEquals("""
-                {"future":[1.50],"since":2,"version":2,"output":["payout.period"],"after":"import","strict":true,\
+                {"future":[1.50],"since":2,"version":2,"output":["payout.period"],"after":"import",\
                 "sealing":{"table":"payout","payee":"payee","amount":"amount","also":["note"],"currency":"currency"},\
                 "sealed":true,"steps":[["main",1]],"seal":"%s","seal_checked":true,"rows":{"payout.period":3},\
                 "totals":{},"watched":{},"output_use":"unknown"}""".formatted(seal), payroll.recorded("last_position"));

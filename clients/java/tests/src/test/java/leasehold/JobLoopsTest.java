@@ -4,7 +4,6 @@ import static leasehold.Payroll.JUNE;
 import static leasehold.Payroll.KIND;
 import static leasehold.Payroll.NAME;
 import static leasehold.Payroll.execute;
-import static leasehold.Refusals.assertContains;
 import static leasehold.Refusals.assertFinding;
 import static leasehold.Refusals.assertRefused;
 import static leasehold.RuleTables.words;
@@ -22,7 +21,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a job refuses in its loops, steps and parts. */
 class JobLoopsTest {
@@ -63,38 +61,12 @@ class JobLoopsTest {
         }
     }
 
-    @ParameterizedTest
-    @ValueSource(strings = {"output", "version", "ready", "allowEmpty", "exempt", "check", "total", "allowFailedSteps"})
-    void aStrictLoopThatReturnsToAPositionFailsForGood(String declaration) {
-        JobCall call = switch (declaration) {
-            case "output" -> payroll.job();
-            case "version" -> bare().version(1);
-            case "ready" -> bare().readyWhen(period -> true);
-            case "allowEmpty" -> bare().allowEmpty();
-            case "exempt" -> bare().exempt("advance");
-            default -> bare();
-        };
-        assertFinding("check_failed", "must be unique, after 2 chunks, at 2.", () -> call.execute(job -> {
-            switch (declaration) {
-                case "check" -> job.check(() -> true);
-                case "total" -> job.total("sum", () -> 1);
-                case "allowFailedSteps" -> job.allowFailedSteps("mail");
-                default -> { }
-            }
-            goRound(job);
-        }));
+    @Test
+    void aLoopThatReturnsToAPositionFailsForGood() {
+        assertFinding("check_failed", "must be unique, after 2 chunks, at 2.", () -> bare().execute(this::goRound));
         assertEquals("mixed failed check_failed", payroll.ending());
         assertTrue(payroll.traffic.last("fail").path("reason").asText().startsWith("its part 'main' returned"));
-        assertRefused("needs an operator", () -> call.execute(payroll::pay));
-    }
-
-    @Test
-    void anyOtherLoopThatReturnsToAPositionIsReportedOnce() {
-        assertEquals(JobOutcome.FINISHED, bare().execute(this::goRound));
-        List<String> reports = payroll.traffic.reported("unprotected");
-        assertEquals(1, reports.size());
-        assertContains("returned to the position 1", reports);
-        assertEquals(reports, bare().result().orElseThrow().doubts());
+        assertRefused("needs an operator", () -> bare().execute(payroll::pay));
     }
 
     @Test

@@ -102,7 +102,7 @@ class JobStatementsTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"advance, unprotected_read, true", "fee, watched_in_name_only, false", "earning, , false",
+    @CsvSource({"advance, unprotected_read, true", "fee, unprotected_read, true", "earning, , false",
         "country, , false", "payout, , false", "statement, , false"})
     void aTableThatIsReadMustBeProtected(String table, String code, boolean isDoubt) {
         payroll.client.job("import", JUNE).reads().output("statement.period").allowEmpty()

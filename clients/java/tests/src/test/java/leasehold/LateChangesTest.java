@@ -4,7 +4,6 @@ import static leasehold.Payroll.JUNE;
 import static leasehold.Payroll.KIND;
 import static leasehold.RuleTables.each;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
@@ -72,7 +71,7 @@ class LateChangesTest {
             for (String query : queries) {
                 call.watch(period -> new Query(query.formatted(period.name(), queryCount++), new Object[0]));
             }
-            (holds ? call.holdOnChange() : call).execute(payroll::pay);
+            (holds ? call : call.holdOnChange(false)).execute(payroll::pay);
         }
 
         private void redoCorrected() {
@@ -123,13 +122,6 @@ class LateChangesTest {
             new MonthlyJob(payroll, false, QUERIES.get("original")).live("rezoned month call");
             String warning = payroll.client.job("pay", "2026-07").sealedList().orElseThrow().warnings().get(0);
             assertTrue(warning.contains("it overlaps 9 hours"), warning);
-        }
-    }
-
-    @Test
-    void holdOnChangeNeedsACalendar() {
-        try (var payroll = new Payroll()) {
-            assertThrows(IllegalStateException.class, payroll.job()::holdOnChange);
         }
     }
 

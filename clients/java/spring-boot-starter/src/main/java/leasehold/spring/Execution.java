@@ -203,11 +203,6 @@ record Execution(Object job) {
         return failed;
     }
 
-    boolean hasFailedPartition() {
-        return lastOfEachStep().entrySet().stream().filter(one -> isPartition(one.getKey()))
-                .anyMatch(one -> call(one.getValue(), "getStatus") != BatchStatus.COMPLETED);
-    }
-
     /** How many items each step has skipped, if any. Those of partitions count for the step that divides the work. */
     Map<String, Long> skips() {
         Map<String, Long> skips = new LinkedHashMap<>();

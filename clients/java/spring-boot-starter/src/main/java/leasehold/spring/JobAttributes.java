@@ -34,10 +34,6 @@ final class JobAttributes {
         job = AnnotatedElementUtils.findMergedAnnotation(method, LeasedJob.class);
     }
 
-    boolean hasPlan() {
-        return hasCalendar() || job.output().length > 0 || job.version() > 0 || !(job.after() + job.ready()).isEmpty();
-    }
-
     /** At start-up. An expression can be checked only in a call. */
     void checkConstants() {
         try {
@@ -95,9 +91,7 @@ final class JobAttributes {
                 .forEach(column -> options.currency(beans.resolveEmbeddedValue(column)));
         resolve(job.keep()).forEach(options::keep);
         resolve(job.exempt()).forEach(options::exempt);
-        if (holdsOnChange()) {
-            options.holdOnChange();
-        }
+        options.holdOnChange(holdsOnChange());
         if (job.allowEmpty()) {
             options.allowEmpty();
         }
@@ -124,7 +118,7 @@ final class JobAttributes {
     Application.Job outline() {
         var constants = new Attributes(beans, ANNOTATION, method, null, new Object[0]);
         boolean isConstant = hasCalendar() && !isExpression(job.first()) && !isExpression(job.zone());
-        boolean canCompare = holdsOnChange() && method.getParameterCount() == 0;
+        boolean canCompare = hasCalendar() && holdsOnChange() && method.getParameterCount() == 0;
         Supplier<JobCall> holdingCall = canCompare ? () -> describe(null, new Object[0]) : null;
         return new Application.Job(beans.resolveEmbeddedValue(job.kind()),
                 job.database().isEmpty() ? null : constants.database(job.database()), application(),

@@ -173,7 +173,7 @@ final class Jobs {
             PeriodWork period = PeriodWork.of(lease);
             if (period != null) {
                 period.batch().end(execution.jobName(), execution.failure(), execution.failedSteps(),
-                        execution.hasFailedPartition(), execution.skips());
+                        execution.skips());
             }
             failOnError(execution,
                     () -> work.end(execution.status() == BatchStatus.COMPLETED ? Outcome.COMMITTED : Outcome.FAILED));

@@ -22,7 +22,7 @@ record LeasedJobInterceptor(ConfigurableListableBeanFactory beans) implements Me
         var job = new JobAttributes(beans, method);
         ActiveCalls active = beans.getBean(ActiveCalls.class);
         EndedTransaction ended = EndedTransaction.suspend();
-        SpareThread spare = job.hasPlan() ? SpareThread.lend(beans) : null;
+        SpareThread spare = SpareThread.lend(beans);
         active.enter();
         try (ended; spare) {
             JobOutcome outcome = job.describe(call).execute(period -> proceed(period, call));

@@ -20,6 +20,6 @@ public @interface Seal {
     /** Further columns that must not change. */
     String[] also() default {};
 
-    /** See {@link leasehold.JobCall#holdOnChange}. */
-    boolean holdOnChange() default false;
+    /** See {@link leasehold.JobCall#holdOnChange(boolean)}. */
+    boolean holdOnChange() default true;
 }

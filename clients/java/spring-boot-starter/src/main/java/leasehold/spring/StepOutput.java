@@ -97,7 +97,7 @@ final class StepOutput implements TransactionSynchronization {
         List<T> fresh = position.select(items, keyOf);
         Runnable count = position.count(fresh, keyOf);
         if (!fresh.isEmpty()) {
-            output.chunk.write(fresh.size(), () -> writer.write(fresh), output::flushEntities,
+            output.chunk.write(() -> writer.write(fresh), output::flushEntities,
                     FreshStart::hasUnsavedChanges);
         }
         count.run();

@@ -64,8 +64,8 @@ public class Attempt {
         /** Whether the job has decided that this commit compares. In the test kit, it may have only read. */
         boolean mustCompare();
 
-        /** Comes before a DELETE or TRUNCATE of the work. The table is empty if the text does not show just one. */
-        void beforeDelete(String table);
+        /** Comes before a DELETE or TRUNCATE of the work. */
+        void beforeDelete();
 
         /** Comes before each write of the work. The supplier names the table whose rows it updates, or gives null. */
         void beforeWrite(Connection connection, Supplier<String> updated);

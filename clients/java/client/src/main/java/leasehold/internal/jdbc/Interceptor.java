@@ -10,7 +10,6 @@ import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -26,8 +25,7 @@ public final class Interceptor implements InvocationHandler {
     /** Whether the thread is running the client's own statements, or is below a checked connection. */
     private static final ThreadLocal<Boolean> IS_EXEMPT = ThreadLocal.withInitial(() -> false);
     private static final String START = "(?is)(?:\\s|(?>/\\*.*?\\*/)|--[^\\n]*+)*+";
-    private static final Pattern DELETE = Pattern.compile(START + "(?:delete|truncate)\\b"
-            + "(?:\\s+(?:(?:from|table|only)\\s+)*+([^\\s(,;]++)(?=\\s*+$|\\s+(?:\\w+\\s+)?where\\b))?");
+    private static final Pattern DELETE = Pattern.compile(START + "(?:delete|truncate)\\b");
     private static final Pattern UPDATE = Pattern.compile(START
             + "(?:update|merge|insert(?=.*\\b(?:key|do)\\s+update\\b))"
             + "\\s+(?:(?:low_priority|ignore|only|into)\\s+)*([^\\s(,]+)");
@@ -94,10 +92,8 @@ public final class Interceptor implements InvocationHandler {
         return arguments != null && arguments[0] instanceof String sql ? sql : null;
     }
 
-    /** The table of a DELETE or TRUNCATE, which is empty unless the text plainly names one. Otherwise null. */
-    private static String tableDeletedBy(String sql) {
-        Matcher delete = DELETE.matcher(sql == null ? "" : sql);
-        return delete.lookingAt() ? Objects.toString(delete.group(1), "") : null;
+    private static boolean isDelete(String sql) {
+        return sql != null && DELETE.matcher(sql).lookingAt();
     }
 
     /** The table of an UPDATE, MERGE or upsert, or null. */
@@ -144,8 +140,8 @@ public final class Interceptor implements InvocationHandler {
         private final boolean isPrepared;
         /** Of the prepared text, or the strongest of a batch's. Null before either. */
         private StatementType type;
-        /** As {@link #tableDeletedBy} gives it. Empty if a batch has such a statement. */
-        private String deleted;
+        /** Whether the prepared text, or a statement of the batch, is a DELETE or TRUNCATE. */
+        private boolean deletes;
         /** The prepared text, or a batch's last update. Null before either. */
         private String text;
 
@@ -154,7 +150,7 @@ public final class Interceptor implements InvocationHandler {
             this.type = type;
             this.text = text;
             isPrepared = type != null;
-            deleted = tableDeletedBy(text);
+            deletes = isDelete(text);
         }
 
         @Override
@@ -168,7 +164,7 @@ public final class Interceptor implements InvocationHandler {
                 StatementType added = typeOf(arguments[0]);
                 noteTargets(added, textIn(arguments));
                 type = type == null || added.compareTo(type) > 0 ? added : type;
-                deleted = tableDeletedBy(textIn(arguments)) != null ? "" : deleted;
+                deletes |= isDelete(textIn(arguments));
                 text = tableUpdatedBy(textIn(arguments)) != null ? textIn(arguments) : text;
             }
             if (name.equals("setTimestamp") || name.equals("setObject")) {
@@ -204,9 +200,8 @@ public final class Interceptor implements InvocationHandler {
         }
 
         private void announce(Attempt.Pacing pacing, String given) {
-            String table = deleted != null ? deleted : tableDeletedBy(given);
-            if (table != null) {
-                pacing.beforeDelete(table);
+            if (deletes || isDelete(given)) {
+                pacing.beforeDelete();
             }
             pacing.beforeWrite(proxy, () -> tableUpdatedBy(given != null ? given : text));
         }

@@ -3,7 +3,6 @@ package leasehold.internal.job;
 import com.fasterxml.jackson.databind.JsonNode;
 import leasehold.JobOutcome;
 import leasehold.LeaseException;
-import leasehold.RefusedException;
 import leasehold.internal.job.checks.Reporter;
 import leasehold.internal.job.store.DatabaseIdentity;
 import leasehold.internal.job.store.JobStore;
@@ -65,12 +64,7 @@ public final class NameCheck {
         if (earlierJob != null) {
             question.put("after", earlierJob);
         }
-        JsonNode answer;
-        try {
-            answer = reporter.send(lease, question);
-        } catch (RefusedException refusal) {
-            return; // A coordinator before 0.8.0 does not know the question. Any other refusal comes again.
-        }
+        JsonNode answer = reporter.send(lease, question);
         String there = answer.path("place").textValue();
         if (there == null) {
             return;

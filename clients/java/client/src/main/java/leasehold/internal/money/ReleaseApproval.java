@@ -64,10 +64,7 @@ public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporte
         });
     }
 
-    /**
-     * Looks for a doubt about a redo that the plan lacks. A payment may have been recorded since the redo finished, or
-     * an older client may have finished it.
-     */
+    /** Looks for a doubt that the plan lacks. A payment may have been recorded since a redo finished. */
     private String findLateDoubt(JobStore sealedPeriod, Plan plan) {
         RedoCheck check = sealedPeriod.hooks().redoCheck();
         List<Reason> doubts = sealedPeriod.query(connection -> check.findDoubts(connection, sealedPeriod, plan));

@@ -20,7 +20,4 @@ public interface BatchOwner extends ChunkLoop.Owner {
     boolean hasHalt();
 
     boolean canDiscard();
-
-    /** Tells whether a doubt about committed output is only reported, because a start-over would need an operator. */
-    boolean isLenient();
 }

@@ -2,7 +2,6 @@ package leasehold.internal.job.batch;
 
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.sql.Savepoint;
 import java.util.function.BooleanSupplier;
 import leasehold.JobPeriod;
 import leasehold.LeaseException;
@@ -21,7 +20,6 @@ import leasehold.internal.job.store.TransactionScope;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 import leasehold.internal.text.Messages;
-import leasehold.internal.text.Reason;
 
 /**
  * A step of Spring Batch in one attempt. Each of its transactions commits together with the step's position or, if its
@@ -44,9 +42,6 @@ public final class BatchStep {
     /** A step without a position leaves marker rows. This is the note of its last one, or null. */
     private volatile PartNote markerNote;
     private volatile boolean isUncounted;
-    /** This is set once this attempt has committed an item. */
-    private volatile boolean hasAdvanced;
-    private volatile boolean acceptsFailedWriter;
 
     BatchStep(BatchWork batch, BatchOwner owner, HeldPeriod held, String name, OutputMonitor outputMonitor) {
         this.batch = batch;
@@ -92,10 +87,6 @@ public final class BatchStep {
         return position == null || position.hasCaughtUp();
     }
 
-    boolean isWriter() {
-        return hasWritten || position != null || markerNote != null;
-    }
-
     boolean hasReplayed() {
         return hasEarlierItems && position != null;
     }
@@ -116,18 +107,12 @@ public final class BatchStep {
         final boolean isReplay = hasEarlierItems && (position == null || !position.hasCaughtUp());
         int otherCommits;
         private final ChunkProbe probe;
-        /** The savepoint is null unless the chunk must undo writes that it repeats. */
-        private final Savepoint beginning;
         /** The items are null unless a LeasedWriter has been called in this chunk. */
         private BatchPosition.Chunk items;
         /** What the connection's count of writes would be if only the wrapped writer had written. */
         private long expectedWrites;
         private boolean hasOtherWrites;
         private boolean hasFailedWriter;
-        /** This is the largest number of items in one call of the writer. */
-        private int mostItems;
-        /** This counts the items of all calls of the writer that have returned. */
-        private int writtenItems;
         private boolean hasEndedWork;
         private String markerKey;
         private JobRow markerRow;
@@ -135,7 +120,6 @@ public final class BatchStep {
         private Chunk(Connection connection) throws SQLException {
             this.connection = connection;
             probe = monitor.openProbe(connection);
-            beginning = isReplay && owner.isLenient() ? connection.setSavepoint() : null;
             expectedWrites = Interceptor.countWrites(connection);
         }
 
@@ -148,9 +132,7 @@ public final class BatchStep {
         }
 
         /** Calls the wrapped writer. The framework's buffered writes are sent, where it matters whose they are. */
-        public void write(int count, JobPeriod.Action writer, Runnable flush, BooleanSupplier hasBuffered)
-                throws Exception {
-            mostItems = Math.max(mostItems, count);
+        public void write(JobPeriod.Action writer, Runnable flush, BooleanSupplier hasBuffered) throws Exception {
             if (isReplay) {
                 flush.run();
             }
@@ -158,7 +140,6 @@ public final class BatchStep {
             boolean hadBuffered = hasBuffered.getAsBoolean();
             try {
                 writer.run();
-                writtenItems += count;
                 if (isReplay) {
                     flush.run();
                 }
@@ -189,14 +170,6 @@ public final class BatchStep {
             noteWrites();
             probe.noteWrites(Interceptor.mayHaveWritten(connection));
             probe.noteTables(false);
-            boolean hasOnlyEarlierItems = items != null && !items.hasAdded();
-            if (beginning != null && hasOtherWrites && hasOnlyEarlierItems) {
-                connection.rollback(beginning);
-                hasOtherWrites = false;
-                batch.addDoubt(Messages.REPLAY_DIFFERS.reason("the step '" + name + "' read the items of an earlier "
-                        + "attempt again, and what a processor or listener wrote in those chunks was rolled back. "
-                        + "That can lose such writes only if the chunk size has changed"));
-            }
         }
 
         public void beforeCommit() throws SQLException {
@@ -206,7 +179,8 @@ public final class BatchStep {
                         "the step '" + name + "' writes outside a LeasedWriter, which continuing would repeat");
             }
             if (hasFailedWriter) {
-                checkFailedWriter();
+                throw Messages.WRITER_REPEATS.reason(name).prepend(held.run() + ": ")
+                        .toException(text -> new NotCommittedException(text, null));
             }
             boolean isApart = !hasWritten && otherCommits > 0;
             if (isApart) {
@@ -238,7 +212,6 @@ public final class BatchStep {
             probe.committed();
             isUncounted = true;
             if (items != null) {
-                hasAdvanced |= items.hasAdded();
                 items.end(true);
             } else {
                 held.record().batchChunks.merge(Wire.reason(name, NAME_CHARACTERS), 1L, Long::sum);
@@ -260,22 +233,6 @@ public final class BatchStep {
             if (items != null) {
                 items.end(false);
             }
-        }
-
-        /**
-         * Refuses a chunk whose writer has failed after writing, so that the next attempt gets past a passing error. An
-         * item that is skipped again would stop the job for good, so a job that is not strict then goes on.
-         */
-        private void checkFailedWriter() {
-            Reason reason = Messages.WRITER_REPEATS.reason(name);
-            boolean failsAtSamePlace = held.run().attempt() > 1 && !hasAdvanced;
-            boolean hasFailedBefore = acceptsFailedWriter || failsAtSamePlace;
-            boolean hasSkippedItem = writtenItems < mostItems;
-            if (owner.isStrict() || !hasFailedBefore || !hasSkippedItem) {
-                throw reason.prepend(held.run() + ": ").toException(text -> new NotCommittedException(text, null));
-            }
-            acceptsFailedWriter = true;
-            probe.noteRepeat(reason);
         }
 
         private void noteWrites() {

@@ -1,17 +1,13 @@
 package leasehold.internal.job.batch;
 
 import java.sql.Connection;
-import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Collections;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
-import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -47,10 +43,8 @@ public final class BatchWork {
     /** These two note writes that a continued attempt repeats, or computes from less than all items. */
     private volatile boolean hasWritesInSteps;
     private volatile boolean hasWritesAroundSteps;
-    /** The code has deleted from these tables outside its chunks. The empty name stands for an unknown table. */
-    private final Set<String> deleted = ConcurrentHashMap.newKeySet();
-    /** A strict job would have been refused for these reasons. */
-    private final Set<Reason> doubts = new ConcurrentSkipListSet<>(Comparator.comparing(Reason::toString));
+    /** This is set once the code has deleted rows outside its chunks. */
+    private volatile boolean hasDeleted;
 
     public BatchWork(BatchOwner owner, HeldPeriod held, OutputMonitor monitor) {
         this.owner = owner;
@@ -88,13 +82,11 @@ public final class BatchWork {
      *
      * @param failure null if the job completed
      * @param failedSteps the error of each failed step, in order
-     * @param hasFailedPartition whether one of them has failed in a partition, which has another name
      */
-    public void end(String job, Throwable failure, Map<String, Throwable> failedSteps, boolean hasFailedPartition,
-            Map<String, Long> skips) {
+    public void end(String job, Throwable failure, Map<String, Throwable> failedSteps, Map<String, Long> skips) {
         skips.forEach((step, count) -> skipped.merge(step, count, Long::sum));
         Failed failed = failure == null
-                ? checkCompletedJob(failedSteps, hasFailedPartition)
+                ? checkCompletedJob(failedSteps)
                 : describeFailedJob(job, failure, failedSteps);
         if (failed == null) {
             failures.remove(job);
@@ -104,17 +96,12 @@ public final class BatchWork {
     }
 
     /** Returns the first failed step that keeps the period from finishing, or null. */
-    private Failed checkCompletedJob(Map<String, Throwable> failedSteps, boolean hasFailedPartition) {
-        List<String> names = failedSteps.keySet().stream().filter(step -> !mayFail.contains(step)).toList();
-        boolean isOnlyDoubt = !hasFailedPartition && !owner.isStrict() && held.record().hasOutput()
-                && names.stream().noneMatch(this::hasWritten);
-        for (String step : names) {
-            Throwable error = failedSteps.get(step);
-            Reason reason = Messages.STEP_FAILED.reason(step, rootOf(error));
-            if (!isOnlyDoubt) {
-                return new Failed(reason, error);
+    private Failed checkCompletedJob(Map<String, Throwable> failedSteps) {
+        for (String step : failedSteps.keySet()) {
+            if (!mayFail.contains(step)) {
+                Throwable error = failedSteps.get(step);
+                return new Failed(Messages.STEP_FAILED.reason(step, rootOf(error)), error);
             }
-            addDoubt(reason);
         }
         return null;
     }
@@ -130,10 +117,6 @@ public final class BatchWork {
 
     private static Reason reasonOf(Throwable error) {
         return Reason.quote(rootOf(error));
-    }
-
-    public boolean allowsFailures() {
-        return !mayFail.isEmpty();
     }
 
     public boolean hasLaunched() {
@@ -195,18 +178,12 @@ public final class BatchWork {
 
     /** Returns what operators must check once the period has finished. */
     public List<Reason> doubts() {
-        List<Reason> all = new ArrayList<>();
-        if (!skipped.isEmpty()) {
-            var counts = new StringJoiner(", ");
-            skipped.forEach((step, count) -> counts.add(count + " in the step '" + step + "'"));
-            all.add(Messages.ITEMS_SKIPPED.reason(counts));
+        if (skipped.isEmpty()) {
+            return List.of();
         }
-        all.addAll(doubts);
-        return all;
-    }
-
-    void addDoubt(Reason reason) {
-        doubts.add(reason);
+        var counts = new StringJoiner(", ");
+        skipped.forEach((step, count) -> counts.add(count + " in the step '" + step + "'"));
+        return List.of(Messages.ITEMS_SKIPPED.reason(counts));
     }
 
     /** A write outside the job's own transactions is about to commit on these connections. */
@@ -232,21 +209,16 @@ public final class BatchWork {
         return writers.stream().filter(name -> !hasStep(name)).findFirst().orElse(null);
     }
 
-    public void noteDelete(String table) {
+    public void noteDelete() {
         if (openChunk.get() == null) {
-            deleted.add(TableUsage.bareName(table));
+            hasDeleted = true;
         }
     }
 
-    /** Throws if leaving out the items of earlier attempts may give a wrong result. A lenient job gets a doubt. */
+    /** Throws if leaving out the items of earlier attempts may give a wrong result. */
     public void checkReplay() {
         String fault = findReplayFault();
-        if (fault == null) {
-            return;
-        }
-        if (owner.isLenient() && !mayHaveDeletedOutput()) {
-            addDoubt(Messages.REPLAY_DIFFERS.reason(fault));
-        } else {
+        if (fault != null) {
             owner.refuseSteps(fault);
         }
     }
@@ -259,25 +231,11 @@ public final class BatchWork {
             return "a step wrote outside its chunks, which a continued attempt repeats, or makes from too few items";
         }
         // In a job that cannot discard, a listener that deletes nothing is taken to keep only a history.
-        boolean mayHaveUndone = !deleted.isEmpty() && !held.spec().output().isDeclared();
+        boolean mayHaveUndone = hasDeleted && !held.spec().output().isDeclared();
         if (hasWritesAroundSteps && (mayHaveUndone || owner.canDiscard())) {
             return "it wrote outside its steps, which may undo or miss the items of an earlier attempt";
         }
         return null;
-    }
-
-    private boolean mayHaveDeletedOutput() {
-        if (deleted.isEmpty()) {
-            return false;
-        }
-        TableUsage ofChunks = held.record().sumNotes().tables();
-        return !ofChunks.hasAllWrites() || deleted.contains("") || !Collections.disjoint(deleted, ofChunks.writes());
-    }
-
-    /** Tells whether the step is known to write, from this attempt or an earlier one. */
-    private boolean hasWritten(String step) {
-        boolean hasWrittenInChunks = hasStep(step) && steps.get(step).isWriter();
-        return hasWrittenInChunks || writers.contains(step) || held.record().parts.containsKey(step);
     }
 
     /** Unwraps an error from the exceptions of Batch, which say nothing about it. */

@@ -62,10 +62,6 @@ public final class BasisDigests {
         return changed.isEmpty() ? null : String.join(" and ", changed) + " changed";
     }
 
-    public boolean hasSameGuardedRows(String storedBasis) {
-        return digestsIn(storedBasis).contains(sources.get(0).digest());
-    }
-
     /** Tells whether the earlier job, if there is one, has not redone its period since the basis was stored. */
     public boolean hasSameEarlierPeriod(String storedBasis) {
         return !spec.hasEarlierJob() || digestsIn(storedBasis).contains(earlierJobDigest);

@@ -95,17 +95,11 @@ public final class Warnings {
         timeZones.noteTime(time);
     }
 
-    /** Reports the warning that an earlier attempt or another process has left in a part's row. */
-    public void addRecorded() {
-        add(held.record().sumNotes().repeat());
-    }
-
     /**
      * Runs the checks that must wait until all steps have ended, because a later step may write what an earlier one
      * reads. A check that fails becomes a doubt, and does not fail the attempt.
      */
     public void checkAfterWork(TableUsage usage) {
-        addRecorded();
         var protection = new TableProtectionCheck(held.store(), held.spec());
         try {
             add(protection.findUpdatedApart(updatedApart, usage));
@@ -119,17 +113,7 @@ public final class Warnings {
         }
     }
 
-    /**
-     * A table whose name is a word of a watched query is reported, but is no doubt: jobs that were written for 0.6.0
-     * may rely on the release of their periods.
-     */
     private void addUnprotected(Set<String> tables) {
-        Set<String> watchedInName = new TreeSet<>(tables);
-        watchedInName.removeIf(table -> !held.spec().basis().watchedWords().contains(table));
-        tables.removeAll(watchedInName);
-        if (!watchedInName.isEmpty()) {
-            report(Messages.WATCHED_IN_NAME_ONLY.reason(String.join(", ", watchedInName)));
-        }
         if (!tables.isEmpty()) {
             add(Messages.UNPROTECTED_READ.reason(String.join(", ", tables)));
         }

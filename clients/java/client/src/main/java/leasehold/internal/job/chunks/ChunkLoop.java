@@ -42,9 +42,6 @@ public final class ChunkLoop<P> {
 
         void committed(String part, JobRow row);
 
-        /** Tells whether a position that recurs is refused. Otherwise it is only reported. */
-        boolean isStrict();
-
         /** Notes that the loop has returned to a position, and returns the error to throw. */
         LeaseException refuseCycle(Reason reason);
     }
@@ -185,10 +182,7 @@ public final class ChunkLoop<P> {
         }
         visited.add(before);
         if (visited.contains(after)) {
-            if (owner.isStrict()) {
-                throw owner.refuseCycle(Messages.POSITION_CYCLE.reason(part, Wire.reason(after, 100)));
-            }
-            probe.noteRepeat(Messages.POSITION_REPEATS.reason(part, Wire.reason(after, 100)));
+            throw owner.refuseCycle(Messages.POSITION_REPEATS.reason(part, Wire.reason(after, 100)));
         }
     }
 

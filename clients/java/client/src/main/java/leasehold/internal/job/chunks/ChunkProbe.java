@@ -6,8 +6,6 @@ import java.util.Map;
 import leasehold.internal.job.output.Output;
 import leasehold.internal.job.output.TableUsage;
 import leasehold.internal.job.store.PartNote;
-import leasehold.internal.link.Link;
-import leasehold.internal.text.Reason;
 
 /** Measures one transaction of a part, after the application's code, and makes the note that commits with it. */
 public final class ChunkProbe {
@@ -22,7 +20,6 @@ public final class ChunkProbe {
     /** The counts are null unless this transaction has counted the output. */
     private Map<String, Long> counts;
     private TableUsage tables = TableUsage.NONE;
-    private Reason repeat;
     private boolean isUncompared;
 
     ChunkProbe(OutputMonitor attempt, PartMonitor part, Connection connection) throws SQLException {
@@ -75,14 +72,6 @@ public final class ChunkProbe {
         isUncompared = true;
     }
 
-    /** Notes why rows may have been written twice. Only the part's first reason is kept. */
-    public void noteRepeat(Reason reason) {
-        if (part.note.repeat() == null) {
-            Link.LOG.warn("{}: {}", attempt.job, reason);
-            repeat = reason;
-        }
-    }
-
     /** Returns the note to store with the position. If it counts the output, it throws for rows that have vanished. */
     public PartNote measure(boolean mustCount) throws SQLException {
         if (mustCount || attempt.countingBudget.hasTimeLeft()) {
@@ -102,7 +91,7 @@ public final class ChunkProbe {
     }
 
     private PartNote toNote() {
-        PartNote merged = part.note.merge(new PartNote(wrote, Map.of(), tables, part.stepNumber, repeat, isUncompared));
+        PartNote merged = part.note.merge(new PartNote(wrote, Map.of(), tables, part.stepNumber, isUncompared));
         return counts == null ? merged : merged.withRows(counts);
     }
 

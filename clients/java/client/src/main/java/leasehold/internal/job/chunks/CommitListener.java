@@ -64,5 +64,5 @@ public class CommitListener implements Attempt.Pacing {
     public void beforeWrite(Connection connection, Supplier<String> updated) {}
 
     @Override
-    public void beforeDelete(String table) {}
+    public void beforeDelete() {}
 }

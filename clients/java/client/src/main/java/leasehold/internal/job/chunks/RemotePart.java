@@ -82,11 +82,6 @@ public final class RemotePart implements ChunkLoop.Owner {
     public void committed(String part, JobRow row) {}
 
     @Override
-    public boolean isStrict() {
-        return plan.isStrict();
-    }
-
-    @Override
     public LeaseException refuseCycle(Reason reason) {
         return startOverAfter(reason.prepend(lease + " cannot commit: ").toException(CheckFailedException::new));
     }

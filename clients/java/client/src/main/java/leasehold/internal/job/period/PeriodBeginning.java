@@ -97,7 +97,9 @@ final class PeriodBeginning {
             // No chunk compares the earlier job's period, so a loop may have ended for lack of input.
             facts.noteUncomparedWork();
         }
-        work.distrustLastChunks();
+        if (runAttempt.checks.compareAtClose()) { // On MySQL, only closing the pin sees every change.
+            facts.noteUncomparedWork();
+        }
         if (runAttempt.grant.path("reopened").asBoolean()) {
             facts.add(Fact.REOPENED);
             boolean hasAllOutput = facts.has(Fact.ALL) || facts.has(Fact.COMPLETE);
@@ -143,7 +145,6 @@ final class PeriodBeginning {
             Link.LOG.info("{} continues after {}", run, record.describe());
             String fences = record.period.fences() + "," + run.fence();
             recordAsWorking(record.plan().withSpec(spec, fences), fences);
-            work.warnings.addRecorded();
         }
         return null;
     }

@@ -46,10 +46,7 @@ final class PeriodCompletion {
 
         // On MySQL, only closing the pin compares all guarded rows. The period is not complete before that.
         boolean mustClosePin = runAttempt.checks.compareAtClose();
-        List<Reason> unreported = new ArrayList<>(work.batch().doubts());
-        if (mustClosePin && !work.basis.hasSameGuardedRows(record.period.basis())) {
-            unreported.add(Messages.ROWS_UNCOMPARED.reason());
-        }
+        List<Reason> unreported = work.batch().doubts();
         List<Reason> doubts = new ArrayList<>(work.warnings.toDoubts());
         doubts.addAll(unreported);
         recordSteps();

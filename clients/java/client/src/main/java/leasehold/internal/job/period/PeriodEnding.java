@@ -57,10 +57,6 @@ record PeriodEnding(PeriodCall call, Run run, RunAttempt runAttempt) {
             failForGood(work.held::record, reason);
             throw new IllegalStateException(run + " has failed: " + reason);
         }
-        if (call.spec().declaresOnlyBasis()) {
-            run.release();
-            return JobOutcome.NOT_READY;
-        }
         return leaveWaiting(Reason.plain("its code returned before the first chunk"));
     }
 

@@ -39,7 +39,6 @@ import leasehold.internal.job.store.ChunkEnd;
 import leasehold.internal.job.store.HeldPeriod;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
-import leasehold.internal.job.store.PartNote;
 import leasehold.internal.job.store.PeriodRecord;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.RowState;
@@ -126,7 +125,6 @@ public final class PeriodWork implements BatchOwner {
         discardFunction = Objects.requireNonNull(action);
         facts.noteDiscardFunction();
         runAttempt.pace.isRedoable = isRedoable();
-        distrustLastChunks();
         startOverIfNeeded();
     }
 
@@ -152,7 +150,7 @@ public final class PeriodWork implements BatchOwner {
 
     public <P> void inChunks(String part, P start, JobPeriod.Chunk<P> work) {
         JobRow first = enterPart(part);
-        RowState.Part lastState = mustCompareAtCompletion() ? RowState.Part.ENDED : RowState.Part.DONE;
+        RowState.Part lastState = runAttempt.checks.compareAtClose() ? RowState.Part.ENDED : RowState.Part.DONE;
         new ChunkLoop<>(store, run, this, part, start, work).run(first, monitor.follow(part, first), lastState);
     }
 
@@ -195,7 +193,6 @@ public final class PeriodWork implements BatchOwner {
     public void committed(String part, JobRow row) {
         record.parts.put(part, row);
         progress.noteCommit(part);
-        warnings.add(PartNote.of(row).repeat());
         afterChunk();
     }
 
@@ -206,16 +203,6 @@ public final class PeriodWork implements BatchOwner {
             runAttempt.reportProgress(Wire.reason("at least " + record.describe(), PeriodRecord.PROGRESS_CHARACTERS));
         }
         store.hooks().afterChunk(store.run());
-    }
-
-    @Override
-    public boolean isStrict() {
-        return spec.isStrict() || !checks.isEmpty() || !totals.isEmpty() || batch.allowsFailures();
-    }
-
-    @Override
-    public boolean isLenient() {
-        return !isStrict() && !canDiscard();
     }
 
     @Override
@@ -268,13 +255,6 @@ public final class PeriodWork implements BatchOwner {
         });
         monitor.latestCounts = firstCounts;
         facts.noteCounts(record.expectedRows(), firstCounts);
-    }
-
-    /** If only the completion can compare the whole basis, parts that older code has marked as done prove nothing. */
-    void distrustLastChunks() {
-        if (mustCompareAtCompletion()) {
-            facts.noteUncomparedWork();
-        }
     }
 
     /** Leaves a record without chunks. It discards no output. */
@@ -447,9 +427,5 @@ public final class PeriodWork implements BatchOwner {
     /** Tells whether a changed watched query makes the period start over by itself, whatever it has committed. */
     private boolean isRedoable() {
         return runAttempt.checks.haveWatches() && canDiscard() && spec.output().kept().isEmpty();
-    }
-
-    private boolean mustCompareAtCompletion() {
-        return runAttempt.checks.compareAtClose() && !isLenient();
     }
 }

@@ -60,9 +60,9 @@ final class StatementListener extends CommitListener {
     }
 
     @Override
-    public void beforeDelete(String table) {
+    public void beforeDelete() {
         if (TransactionScope.current() == null) {
-            batch.noteDelete(table);
+            batch.noteDelete();
         }
     }
 

@@ -23,10 +23,6 @@ final class Totals {
         }
     }
 
-    synchronized boolean isEmpty() {
-        return sums.isEmpty();
-    }
-
     synchronized Map<String, BigDecimal> compute() throws Exception {
         Map<String, BigDecimal> totals = new LinkedHashMap<>();
         for (String name : sums.keySet()) {

@@ -71,18 +71,6 @@ public record JobSpec(String kind, int version, Schedule schedule, BasisSpec bas
         return output().isDeclared() && !hasEarlierJob();
     }
 
-    public boolean declaresOnlyBasis() {
-        return !hasCalendar() && !output().isDeclared() && version == 0 && !hasEarlierJob() && schedule.ready == null;
-    }
-
-    /**
-     * Tells whether the job declares more than a job of release 0.4.0 could. Checks that were added since then refuse a
-     * strict job, and only report any other.
-     */
-    public boolean isStrict() {
-        return !declaresOnlyBasis() || result.allowsEmpty || !basis.exempt().isEmpty();
-    }
-
     /**
      * A period keeps the form of digest with which it began. A host without the fast form must start such a period
      * over, so a new period takes it only if the job can always start over.

@@ -8,7 +8,6 @@ import java.util.Set;
 import java.util.TreeSet;
 import leasehold.internal.job.output.TableUsage;
 import leasehold.internal.link.Wire;
-import leasehold.internal.text.Reason;
 
 /**
  * What a part's row says about the output. It is the JSON in that row's column {@code basis}.
@@ -16,15 +15,13 @@ import leasehold.internal.text.Reason;
  * @param wrote whether the part's chunks have changed any row
  * @param rows the period's rows for each entry of the output, when the part last counted them
  * @param step how many steps the code had named before the part's step
- * @param repeat why the part may have written rows twice, or null
  * @param uncompared whether one of its chunks has committed without reading the watched queries again
  */
-public record PartNote(boolean wrote, Map<String, Long> rows, TableUsage tables, int step, Reason repeat,
-        boolean uncompared) {
+public record PartNote(boolean wrote, Map<String, Long> rows, TableUsage tables, int step, boolean uncompared) {
     static final PartNote EMPTY = ofCounts(Map.of());
 
     public static PartNote ofCounts(Map<String, Long> rows) {
-        return new PartNote(false, rows, TableUsage.NONE, 0, null, false);
+        return new PartNote(false, rows, TableUsage.NONE, 0, false);
     }
 
     /** Reads the note of a row, which may be null. */
@@ -37,8 +34,7 @@ public record PartNote(boolean wrote, Map<String, Long> rows, TableUsage tables,
         boolean wrote = stored.path("wrote").asBoolean(part.commits() > 0);
         Map<String, Long> rows = StoredJson.countsIn(stored.path("rows"));
         var tables = new TableUsage(namesIn(stored.path("reads")), namesIn(stored.path("writes")));
-        Reason repeat = stored.path("repeat").isTextual() ? Reason.parse(stored.get("repeat").asText()) : null;
-        return new PartNote(wrote, rows, tables, stored.path("step").asInt(), repeat, stored.has("uncompared"));
+        return new PartNote(wrote, rows, tables, stored.path("step").asInt(), stored.has("uncompared"));
     }
 
     public boolean hasRows() {
@@ -54,12 +50,11 @@ public record PartNote(boolean wrote, Map<String, Long> rows, TableUsage tables,
                 highest,
                 tables.merge(other.tables),
                 Math.max(step, other.step),
-                repeat != null ? repeat : other.repeat,
                 uncompared || other.uncompared);
     }
 
     public PartNote withRows(Map<String, Long> counts) {
-        return new PartNote(wrote, counts, tables, step, repeat, uncompared);
+        return new PartNote(wrote, counts, tables, step, uncompared);
     }
 
     String toJson() {
@@ -68,9 +63,6 @@ public record PartNote(boolean wrote, Map<String, Long> rows, TableUsage tables,
         tables.reads().forEach(table -> note.withArray("reads").add(table));
         tables.writes().forEach(table -> note.withArray("writes").add(table));
         Wire.flag(note, "uncompared", uncompared);
-        if (repeat != null) {
-            note.put("repeat", repeat.toString());
-        }
         return note.toString();
     }
 

@@ -71,8 +71,7 @@ public final class Plan {
     /** Records the declaration, and drops any earlier seal. The fences are those of the period's row. */
     public Plan withSpec(JobSpec spec, String fences) {
         ObjectNode next = json.deepCopy();
-        next.remove(List.of("output", "after", "strict", "sealing", "seal", "seal_checked", "unsendable",
-                "older_version"));
+        next.remove(List.of("output", "after", "sealing", "seal", "seal_checked", "unsendable", "older_version"));
         next.put("since", Long.parseLong(firstOf(fences)));
         next.put("version", spec.version());
         if (spec.output().isDeclared()) {
@@ -81,7 +80,6 @@ public final class Plan {
         if (spec.hasEarlierJob()) {
             next.put("after", spec.earlierJob());
         }
-        Wire.flag(next, "strict", spec.isStrict());
         Wire.flag(next, "release", spec.isRelease());
         if (spec.hasSeal()) {
             next.set("sealing", toJson(spec.result().sealColumns()));
@@ -103,11 +101,6 @@ public final class Plan {
     /** Returns the version of the job's formula, or 0 if it has none. */
     public int version() {
         return json.path("version").asInt();
-    }
-
-    /** Returns what {@link JobSpec#isStrict} gave, for a part that runs in another process. */
-    public boolean isStrict() {
-        return json.path("strict").asBoolean();
     }
 
     /** Tells whether a release has begun the period, and not earlier code of the same name. */

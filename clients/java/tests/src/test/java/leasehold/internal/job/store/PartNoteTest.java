@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.util.Map;
 import leasehold.internal.job.output.TableUsage;
-import leasehold.internal.text.Reason;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -18,7 +17,7 @@ class PartNoteTest {
 
     @Test
     void aMergeKeepsWhatEitherNoteSaysAndAddsNothing() {
-        var full = new PartNote(true, Map.of("payout.period", 3L), TableUsage.NONE, 2, Reason.plain("twice"), true);
+        var full = new PartNote(true, Map.of("payout.period", 3L), TableUsage.NONE, 2, true);
         assertEquals(full, full.merge(PartNote.EMPTY));
         assertEquals(full, PartNote.EMPTY.merge(full));
         assertEquals(PartNote.EMPTY, PartNote.EMPTY.merge(PartNote.EMPTY));
