@@ -165,7 +165,9 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                 THEN CASE WHEN m.remedy = '{}' THEN '{differences_booked}' ELSE '{input_restored,differences_booked}' END
               WHEN lease.finding_in(d.doubt) = 'redo_overpays'
                 THEN CASE WHEN m.remedy = '{}' THEN '{other_money}' ELSE '{same_money,other_money}' END
+              WHEN lease.finding_in(d.doubt) = 'paid_before' THEN '{other_money}'
               WHEN m.remedy = '{}' THEN '{writes_confirmed}'
+              WHEN lease.finding_in(d.doubt) = 'redo_other_rates' THEN '{input_restored,amounts_right}'
               ELSE '{amounts_right,redo}' END, lease.finding_in(d.doubt)
     FROM lease.period_history h, LATERAL (SELECT ARRAY(SELECT jsonb_array_elements_text(h.result -> 'doubts'))) a (doubts),
          lease.remedy_of(NULL, '{redo}', a.doubts, false) m (remedy), unnest(a.doubts[:10]) d (doubt)

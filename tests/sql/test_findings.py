@@ -45,7 +45,6 @@ def test_blind_start_over__is_never_offered_a_redo(lane, reasons):
     [
         ("blind_start_over", ["settled_later"]),
         ("undiscarded_write", ["settled_later"]),
-        ("replay_differs", ["settled_later"]),
         ("items_skipped", ["settled_later", "redo"]),
     ],
 )

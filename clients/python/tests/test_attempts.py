@@ -2,6 +2,7 @@
 
 import json
 from decimal import Decimal
+from unittest.mock import ANY
 
 import pytest
 import sqlalchemy
@@ -140,7 +141,8 @@ def test_failed_check__needs_a_retry_and_keeps_the_output(payroll):
     with pytest.raises(leasehold.LeaseError, match="needs an operator"):
         payroll.settle(ready=lambda _: False)
     payroll.kit.retry(KIND, RUN)
-    assert (payroll.settle(pytest.fail), payroll.paid()) == ("FINISHED", [1, 2, 3])
+    payroll.positions.clear()
+    assert (payroll.settle(), payroll.positions, payroll.paid()) == ("FINISHED", [], [1, 2, 3])
 
 
 def test_failed_check__starts_over_after_a_correction_of_the_input(payroll):
@@ -177,7 +179,7 @@ def test_plan__keeps_unknown_members_and_loses_what_the_job_no_longer_declares(p
     payroll.crash_at(2, seal=leasehold.Seal(payee="payee", amount="amount"))
     payroll.edit_record("last_position = %s", json.dumps(payroll.record()[1] | {"future": [None, 1]}))
     payroll.settle(output=None)
-    declared = {"version": 0, "steps": [["main", 1]], "sealed": True}
+    declared = {"version": 0, "steps": [["main", 1]], "sealed": True, "builds": ANY}
     assert payroll.record()[1] == declared | {"since": 1, "lacks": ["no_output"], "future": [None, 1]}
 
 
@@ -278,10 +280,11 @@ def test_output__may_have_a_percent_sign_and_a_seal_the_quotes_of_mysql(payroll)
 
 
 def test_failed_check_without_any_write__does_not_repeat_the_work(payroll):
+    payroll.query("DELETE FROM earning")
     with pytest.raises(leasehold.CheckFailed):
-        payroll.settle(lambda _: leasehold.DONE, allow_empty=True, check=lambda _: False)
+        payroll.settle(allow_empty=True, check=lambda _: False)
     payroll.kit.retry(KIND, RUN)
-    assert payroll.settle(pytest.fail, allow_empty=True) == "FINISHED"
+    assert (payroll.settle(allow_empty=True), payroll.positions) == ("FINISHED", [0])
 
 
 def test_discard_function__starts_over_even_if_the_declared_output_is_still_empty(payroll):

@@ -121,7 +121,9 @@ def test_release__needs_a_kind_if_two_kinds_have_its_job(payroll):
         payroll.settle(period=months(), kind=kind, seal=leasehold.Seal(payee="payee", amount="amount"))
     with pytest.raises(leasehold.LeaseError, match="needs a kind, because settlement and share-ratio"):
         payroll.client.release("send", after="pay", to="transfers", approved=bool)
-    assert payroll.client.release("send", after="pay", to="transfers", approved=bool, kind=KIND).name == "ALREADY_FINISHED"
+    assert (
+        payroll.client.release("send", after="pay", to="transfers", approved=bool, kind=KIND).name == "ALREADY_FINISHED"
+    )
 
 
 def test_release__follows_a_change_of_its_jobs_calendar(payroll):
@@ -161,7 +163,7 @@ def test_search_for_late_rows__skips_the_period_just_finished_and_pauses_if_it_i
 
     asked = []
     payroll.kit._backend.basis = None  # The watched queries really run.
-    monkeypatch.setattr("leasehold._job.calendar_call.clock", itertools.count().__next__)
+    monkeypatch.setattr("leasehold._job.late_change_search.clock", itertools.count().__next__)
     assert [readings_on(day) for day in ("2026-07-01", "2026-07-01", "2026-07-02")] == [1, 0, 1]
 
 

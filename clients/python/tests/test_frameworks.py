@@ -147,6 +147,8 @@ def test_sqlalchemy__chunk_that_only_reads_is_continued_unless_it_writes_elsewhe
     payroll, engine, own, has_audit, is_continued
 ):
     def work(chunk):
+        if has_crashed:
+            return pay_in_sqlalchemy(chunk)
         if chunk.position:
             raise Crash
         chunk.connection.exec_driver_sql(own)
@@ -155,11 +157,12 @@ def test_sqlalchemy__chunk_that_only_reads_is_continued_unless_it_writes_elsewhe
                 elsewhere.exec_driver_sql("CREATE TABLE audit (id int)")
         return 1
 
-    discarded = []
+    discarded, has_crashed = [], False
     options = {"database": engine, "output": None, "discard": discarded.append}
     with pytest.raises(Crash):
         payroll.settle(work, **options)
-    assert (payroll.settle(pay_in_sqlalchemy, **options), not discarded) == ("FINISHED", is_continued)
+    has_crashed = True
+    assert (payroll.settle(work, **options), not discarded) == ("FINISHED", is_continued)
 
 
 def test_django__gives_its_default_database_to_handlers(released, django, monkeypatch):

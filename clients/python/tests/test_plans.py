@@ -17,6 +17,7 @@ STORED = {
     "start": "2026-06-01T00:00:00+09:00",
     "end": "2026-07-01T00:00:00+09:00",
     "zone": "Asia/Seoul",
+    "builds": ["digest"],
     "outdated": True,
     "accepted": [{"actor": "auditor", "change": "a rate"}],
     "blind": True,

@@ -233,10 +233,10 @@ def test_redo__enqueues_no_payee_who_is_paid_except_the_last(payroll):
 
 
 def test_item__has_a_currency_only_with_an_amount(payroll):
-    seal = payroll.seal("ann 1 note=1.50; bo 1 note=0.00", "note", currency="currency")
+    seal = payroll.seal("ann 1 note=1.00; bo 1 note=0.00", "note", currency="currency")
     payroll.release()
     payloads = [payroll.kit.lease("transfers", f"{KIND}/pay/{JUNE}/{payee}/KRW").payload for payee in ("ann", "bo")]
-    assert payloads == [{"amount": "1.50", "currency": "KRW", "seal": seal}, {"amount": "0", "seal": seal}]
+    assert payloads == [{"amount": "1.00", "currency": "KRW", "seal": seal}, {"amount": "0", "seal": seal}]
 
 
 def test_empty_period__is_released_with_a_total_of_zero(payroll):

@@ -6,8 +6,8 @@ import pytest
 from payroll import JUNE
 
 from leasehold import Payment, SealedList
+from leasehold._job.sealing.minor_units import format_amount
 from leasehold._money import spreadsheet
-from leasehold._money.minor_units import format_amount
 from leasehold._money.review import Review
 from leasehold._money.sealed_periods import SealedPeriods
 from rule_tables import rows

@@ -102,3 +102,8 @@ def test_fractions__are_below_the_minor_unit(codes, amounts):
 )
 def test_seal_with_a_currency__has_limits(payroll, earnings, refusal):
     check(payroll, "amount", "per currency", earnings, f"refused {refusal}")
+
+
+def test_converted_currencies__are_added_up_if_their_column_is_exempt(payroll):
+    payroll.seal("ann 1300; ann 1 currency=USD", "SUM(amount)", exempt="payout.currency")
+    assert (payroll.release(), payroll.send()) == ("FINISHED", "ann=1301")

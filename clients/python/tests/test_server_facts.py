@@ -7,6 +7,7 @@ import pytest
 from payroll import JUNE, KIND
 
 import leasehold
+from leasehold._attempt.checks import chunk_scope
 from leasehold._db import sql
 from leasehold._job.output import table_usage
 from leasehold._job.store import database_identity, leftovers
@@ -97,6 +98,29 @@ def test_table_that_is_only_read__is_a_doubt_unless_it_is_declared(payroll, show
     show_locks(reads="earning advance statement balance payout django_session", writes="payout balance")
     payroll.settle(after="import", exempt="advance")
     assert doubts_of(payroll).startswith("its chunks read earning, which is neither guarded nor watched")
+
+
+def test_table_that_only_a_statement_names__is_a_doubt(payroll, show_locks, monkeypatch):
+    def pay(chunk):
+        chunk_scope.get().sources.update({"advance", "an_alias"})
+        return payroll.pay(chunk)
+
+    monkeypatch.setattr(table_usage, "BASE_TABLES_MYSQL", "SELECT name FROM sqlite_master")
+    payroll.settle(pay)
+    assert doubts_of(payroll).startswith("its chunks read advance, which is neither guarded nor watched")
+
+
+@pytest.mark.parametrize(
+    ("zone", "column_zone", "has_doubt"),
+    [("Asia/Seoul", None, True), ("Asia/Seoul", "UTC", False), ("UTC", None, False)],
+)
+def test_bound_that_mysql_gets_without_its_zone__needs_the_columns_zone(
+    payroll, monkeypatch, zone, column_zone, has_doubt
+):
+    monkeypatch.setattr(LocalBasis, "find_local_time", lambda *_: "SELECT 1")
+    payroll.set_day("2026-07-01")
+    payroll.settle(period=leasehold.Calendar("month", first=JUNE, zone=zone, column_zone=column_zone))
+    assert ("[zone_mismatch]" in doubts_of(payroll)) == has_doubt
 
 
 def test_check_of_the_tables_that_fails__is_a_doubt(payroll, show_locks, monkeypatch):

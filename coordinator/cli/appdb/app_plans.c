@@ -49,8 +49,7 @@ static bool read_last_of_each(struct app_db *db, struct app_plans *plans, struct
         is_ok = app_job_query(db, buf_text(&next), (const char *const[]){buf_text(&end)}, 1,
                               &(struct app_reader){keep_prefix, &prefix}, error);
         bool has_periods = prefix.size > 0 && prefix.data[prefix.size - 1] == '/';
-        bool has_notes =
-            strstr(buf_text(&prefix), "/~released/") != NULL || strstr(buf_text(&prefix), "/~corrected/") != NULL;
+        bool has_notes = strstr(buf_text(&prefix), "/~") != NULL;
         if (is_ok && has_periods && !has_notes)
             is_ok = app_job_query(db, buf_text(&last), (const char *const[]){buf_text(&end), buf_text(&prefix)}, 2,
                                   &(struct app_reader){keep_if_first, plans}, error);

@@ -14,6 +14,7 @@ static const struct argument_option options[] = {
     {"discard", 0, NULL, "let the job discard the period's output at its next call"},
     {"output-discarded", 0, NULL, "confirm that everything the run wrote has been removed"},
     {"record-deleted", 0, NULL, "confirm that the period's rows in leasehold_job have been deleted too"},
+    {"new-rates", 0, NULL, "confirm that the period is meant to get today's rates and code"},
     {"despite", 0, "JOBS", "go on although these jobs, separated by commas, have used the output"},
     WORD_WHO("recorded in the journal"),
     WORD_WAIT,
@@ -182,8 +183,7 @@ static enum cli_exit check(struct restart *restart) {
     static const char where[] =
         "name the application's database, with its login: " APP_DB_ADVICE ". Add --output-database-file if the "
         "output is in another one. leasectl cannot open SQLite or H2: there, delete the period's output and its rows "
-        "in "
-        "leasehold_job, and give --output-discarded and --record-deleted";
+        "in leasehold_job, and give --output-discarded and --record-deleted";
     const char *const *known = restart->known;
     struct cli *cli = restart->cli;
     struct error error;
@@ -382,6 +382,9 @@ const struct cli_command command_start_over = {
         "next call. Otherwise remove it yourself and give --output-discarded, which deletes a job's record from\n"
         "leasehold_job. If a timer could continue the run, cancel it before you remove its output.\n"
         "\n"
+        "A job computes the period again from today's rates and code. If those differ from the ones of its finished\n"
+        "result, the new one is in doubt, unless you give --new-rates.\n"
+        "\n"
         "A job, or a run that pins rows, needs --app-database with a login that can read the fenced tables and\n"
         "change leasehold_job; and --output-database, if the job writes to another database. If the command is\n"
         "interrupted, the run cannot start until you repeat it. Needs lease_reader, and write access to the kind's\n"
@@ -390,7 +393,7 @@ const struct cli_command command_start_over = {
         "Exit code 1: there is no such run, a fenced table still has its rows, or a job that comes after this one\n"
         "has begun the period. 75: it is held, it was started meanwhile, or a transaction of its last holder is "
         "open.\n",
-    .examples = "$ leasectl start-over settlement/royalties/2026-06 --discard --actor ann --reason 'wrong rate'\n"
+    .examples = "$ leasectl start-over settlement/royalties/2026-06 --discard --new-rates --actor ann --reason rate\n"
                 "  lets the job delete June's payouts and settle June again\n",
     .options = options,
     .words_least = 1,

@@ -50,16 +50,41 @@ static void read_plan(void *context, const struct app_row *row) {
         return;
     facts->is_corrected |= document_is_true(plan, "late.corrected");
     facts->is_corrected |= !document_has(plan, "late") && has_replaced_digest(row->values[0], row->values[1]);
+    facts->has_finished = true;
+    const char *doubt = NULL;
+    for (size_t i = 0; (doubt = document_text_at(plan, "doubts", i)) != NULL; i++)
+        facts->has_redo_doubt |= strstr(doubt, " [redo_") != NULL;
     const char *start = document_text(plan, "start");
     snprintf(facts->start, sizeof facts->start, "%s", start != NULL ? start : "");
     document_free(plan);
 }
 
-/* The note has a row of its own, so that it outlasts each redo. */
-static bool keep_note(struct app_db *db, const char *run, struct redo_facts *facts, struct error *error) {
+/* A note has a row of its own, so that it outlasts each redo. */
+static void append_note_name(struct buf *out, const char *run, const char *label) {
     const char *name = strchr(run, '/');
+    buf_appendf(out, "%.*s/~%s%s", (int)(name - run), run, label, name);
+}
+
+/* A redo with a doubt of its own does not replace the result that it was compared with. */
+static bool keep_former_result(struct app_db *db, const char *run, const struct redo_facts *facts,
+                               struct error *error) {
+    bool is_baseline = facts->has_finished && !facts->has_redo_doubt;
+    if (!facts->wants_new_rates && !is_baseline)
+        return true;
     struct buf note = BUF_INIT;
-    buf_appendf(&note, "%.*s/~corrected%s", (int)(name - run), run, name);
+    append_note_name(&note, run, "former");
+    const char *const values[] = {buf_text(&note), run};
+    bool is_ok =
+        app_job_query(db, cli_query("appdb/job_delete"), (const char *const[]){values[0], "0"}, 2, NULL, error);
+    if (is_ok && !facts->wants_new_rates)
+        is_ok = app_job_query(db, cli_query("appdb/job_keep_former"), values, 2, NULL, error);
+    buf_release(&note);
+    return is_ok;
+}
+
+static bool keep_note(struct app_db *db, const char *run, struct redo_facts *facts, struct error *error) {
+    struct buf note = BUF_INIT;
+    append_note_name(&note, run, "corrected");
     const char *key = buf_text(&note);
     bool has_note = false;
     bool is_ok = app_job_query(db, cli_query("appdb/job_record"), &key, 1,
@@ -73,13 +98,14 @@ static bool keep_note(struct app_db *db, const char *run, struct redo_facts *fac
 
 bool redo_facts_record(struct cli *cli, struct app_db *record_db, const char *run, struct redo_facts *ret_facts,
                        struct error *error) {
+    ret_facts->wants_new_rates = arguments_has(&cli->arguments, "new-rates");
     if (!ask_coordinator(cli, run, ret_facts, error))
         return false;
     if (record_db == NULL)
         return true;
     const struct app_reader reader = {read_plan, ret_facts};
     return app_job_query(record_db, cli_query("appdb/job_plan"), &run, 1, &reader, error) &&
-           keep_note(record_db, run, ret_facts, error);
+           keep_note(record_db, run, ret_facts, error) && keep_former_result(record_db, run, ret_facts, error);
 }
 
 struct later_periods {

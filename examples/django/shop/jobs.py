@@ -59,5 +59,4 @@ def settle_royalties() -> leasehold.Outcome:
             check=covers_all_sales,
             totals=totals,
             seal=leasehold.Seal(payee=Payout.seller, amount=Payout.amount),
-            version=1,  # raise it whenever the formula changes
         )

@@ -42,7 +42,10 @@ def compute(period, _):
 
 
 def release(period, _):
-    assert client.release(f"{KIND}-release", period, after=KIND, to=KIND, approved=lambda _: True) is leasehold.Outcome.FINISHED
+    assert (
+        client.release(f"{KIND}-release", period, after=KIND, to=KIND, approved=lambda _: True)
+        is leasehold.Outcome.FINISHED
+    )
 
 
 def send(period, find):

@@ -121,7 +121,9 @@ class EarningsSearch:
     # ---- the operator ----
 
     def redo(self, month):
-        self.shop.operate("start-over", JOB + month, "--discard", "--despite", "send-royalties").check(YES)
+        self.shop.operate("start-over", JOB + month, "--discard", "--new-rates", "--despite", "send-royalties").check(
+            YES
+        )
         self.uncomputed.add(month)
         self.timer()
 

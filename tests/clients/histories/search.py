@@ -136,7 +136,7 @@ class Search:
             self.deployment.app.query("INSERT INTO earning VALUES " + ", ".join(["%s"] * len(rows)), *rows)
 
     def start_over(self):
-        self.deployment.operate("start-over", RUN, "--discard", "--despite", "send").check(YES)
+        self.deployment.operate("start-over", RUN, "--discard", "--new-rates", "--despite", "send").check(YES)
 
     def redo(self):
         self.start_over()

@@ -40,8 +40,7 @@ class ShopDeployment(Deployment):
 
     def open_shop(self, first_month):
         self.first_month = first_month
-        shutil.copytree(release.ROOT / "examples" / self.framework, self.source)
-        corrections_page.follow(self.framework, self.source)
+        self.copy_example()
         self._start_bank()
         setup_file = self.folder / "leasehold.ini"
         setup_file.write_text("[application]\nname = shop\n[transfers]\n")
@@ -55,11 +54,15 @@ class ShopDeployment(Deployment):
         else:
             self._start_host()
 
+    def copy_example(self):
+        shutil.copytree(release.ROOT / "examples" / self.framework, self.source)
+        corrections_page.follow(self.framework, self.source)
+
     def deploy(self):
         """The new version's watched query has one more condition, which is always true."""
         edit(self.job_file, *self._rewording())
         self.version += 1
-        self._replace_job(r"version ?= ?\d+", f"version={self.version}")
+        self.restart()
 
     def change_calendar(self, every, first):
         self.first_month = first
@@ -98,6 +101,9 @@ class ShopDeployment(Deployment):
 
     def _replace_job(self, pattern, new):
         corrections_page.rewrite(self.job_file, pattern, new)
+        self.restart()
+
+    def restart(self):
         self.host.kill()
         self.host.wait()
         self.waits.expire_grants()

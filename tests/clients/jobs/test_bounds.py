@@ -86,7 +86,7 @@ class Billing:
 
 @pytest.fixture(params=[0, 1], ids=["driver", "other-driver"])
 def billing(request, place, client, shop, name, monkeypatch):
-    monkeypatch.setattr(leasehold._job.calendar_call, "FREE_S", 3600)
+    monkeypatch.setattr(leasehold._job.late_change_search, "FREE_S", 3600)
     session = {"options": "-c TimeZone=UTC"} if shop.dialect == "postgresql" else {}
     engine = sqlalchemy.create_engine(url_of(shop, DRIVERS[shop.dialect][request.param]), connect_args=session)
     yield lambda written_in: Billing(place, client, engine, name, written_in)
@@ -96,7 +96,7 @@ def billing(request, place, client, shop, name, monkeypatch):
 def test_column_without_a_zone__is_watched_as_it_is_read(billing, shop):
     job = billing("Asia/Seoul")
     is_shifted = job.assert_watches_what_it_paid() != (0, HOURS - 1)
-    assert is_shifted == (shop.dialect == "postgresql") == ("column_zone" in job.problems().get("unprotected", ""))
+    assert is_shifted == (shop.dialect == "postgresql") and "column_zone" in job.problems()["unprotected"]
 
 
 @pytest.mark.parametrize("zone", ["Asia/Seoul", "UTC", "America/New_York"])

@@ -118,7 +118,7 @@ def test_nothing_owed__costs_the_same_queries_after_ten_years(job, stack, monkey
         job(period=f"{today.year - 20}-01")  # which creates the table
         job.shop.query(f"INSERT INTO leasehold_job (run, part, fence, commits, state) VALUES {values}")
         job.shop.query("DELETE FROM settled")
-        monkeypatch.setattr(leasehold._job.calendar_call, "FREE_S", 3600)
+        monkeypatch.setattr(leasehold._job.late_change_search, "FREE_S", 3600)
         for _ in range(3):  # A long calendar notes that it owes nothing, and then ignores the future rows.
             call()
         with monkeypatch.context() as cut_off, leasehold.Client("127.0.0.1:1") as unconnected:
@@ -446,7 +446,7 @@ def test_older_period__is_owed_again(job, cause):
 
 
 def test_late_row__is_reported_once_and_a_current_one_never(job, monkeypatch):
-    monkeypatch.setattr(leasehold._job.calendar_call, "FREE_S", 3600)
+    monkeypatch.setattr(leasehold._job.late_change_search, "FREE_S", 3600)
 
     def watch(period):
         return ["SELECT total FROM sales", f"SELECT job FROM audit WHERE job = '{period.name}'"]

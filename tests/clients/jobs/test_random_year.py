@@ -307,8 +307,8 @@ class Year(JobHosts):
     def start_over(self, month):
         eventually(self.try_edit, LIMIT_S, "the rows thaw")
         self.rates[month], seal = self.rate, self.seal_of(month)
-        words = ("--discard", "--despite", f"{self.job}-transfers", "--actor", "ann", "--reason", "wrong rates")
-        self.ctl("start-over", f"settlement/{self.job}/{month}", *words).check(YES)
+        words = ("--despite", f"{self.job}-transfers", "--actor", "ann", "--reason", "wrong rates")
+        self.ctl("start-over", f"settlement/{self.job}/{month}", "--discard", "--new-rates", *words).check(YES)
         return seal
 
     def redo_before_the_release(self):

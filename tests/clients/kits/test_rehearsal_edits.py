@@ -131,12 +131,12 @@ def test_table_that_is_read_before_the_loop__must_be_protected(books):
     assert rehearse(exempt="fee").followed == rehearse(edits=False).followed == []
 
 
-def test_table_that_a_watch_has_only_as_an_alias__is_a_doubt(books):
+def test_table_that_a_watch_has_only_as_an_alias__is_unprotected(books):
     def rehearse(watch):
         return books.rehearse(lambda _: books.value("SELECT 100 * rate FROM fee"), watch=watch).doubts
 
-    (doubt,) = rehearse("SELECT id AS fee FROM sale")
-    assert "its chunks read fee, but" in doubt and "[watched_in_name_only]" in doubt
+    with pytest.raises(AssertionError, match="fee is neither guarded nor watched"):
+        rehearse("SELECT id AS fee FROM sale")
     assert rehearse("SELECT rate AS fee FROM fee") == []
 
 

@@ -94,7 +94,7 @@ class Month:
         return self.payer.result(self.job, self.period)
 
     def redo(self, rows, **options):
-        self.ctl("start-over", self.run, "--discard", "--despite", self.release_job, *WHO).check(YES)
+        self.ctl("start-over", self.run, "--discard", "--new-rates", "--despite", self.release_job, *WHO).check(YES)
         self.earn(rows)
         self.compute_again(**options)
 

@@ -88,7 +88,7 @@ def test_page__lets_only_an_approver_approve_the_amounts_that_it_has_shown(own_p
         own_place.ctl(command, f"settlement/royalties/{month}", *words, *WHO, app_database=shop.database.url(OWNER))
 
     def redo(total, *words):
-        operate("start-over", "--discard", *words)
+        operate("start-over", "--discard", "--new-rates", *words)
         shop.wait_for(lambda: approver.wait_for_list(month).number("total") == total, "the month is redone")
 
     def approvers():

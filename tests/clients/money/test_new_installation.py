@@ -247,7 +247,7 @@ def test_transfer_ls__shows_what_was_paid_before_a_redo(old, install, bank):
     old.forward()
     release()
     eventually(lambda: old.app.keys() == [], 60, "the month is paid")
-    old.ctl("start-over", f"settlement/{job}/2026-06", "--discard", "--despite", "send", *WHO).check(YES)
+    old.ctl("start-over", f"settlement/{job}/2026-06", "--discard", "--new-rates", "--despite", "send", *WHO).check(YES)
     old.app.query("UPDATE earning SET amount = '15' WHERE payee = 'ann'")
     old.app.query("DELETE FROM earning WHERE payee = 'bo'")
     release()
@@ -352,7 +352,12 @@ def test_removal__waits_for_a_period_that_is_not_approved(old, bank):
     assert "may be out of date: settlement/royalties/2026-06" in removal().check(NO).err
     run = "settlement/royalties/2026-06"
     old.ctl("dismiss", run, *old.place.seen(run), *WHO).check(YES)
+    old.app.query(
+        "INSERT INTO leasehold_job (run, part, fence, commits, state) "
+        "VALUES ('settlement/monthly', '', 0, 1, 'calendar')"
+    )
     old.app.load(removal().check(YES).out)
+    assert old.app.query("SELECT run FROM leasehold_job WHERE part = 'removed'") == [("settlement/monthly",)]
 
 
 def test_removal__passes_a_job_that_seals_for_a_batch_file(old, bank):

@@ -11,7 +11,7 @@ WHO = ("--actor", "ann", "--reason", "a test")
 
 
 def redo(month, rows):
-    month.ctl("start-over", month.run, "--discard", "--despite", month.release_job, *WHO).check(YES)
+    month.ctl("start-over", month.run, "--discard", "--new-rates", "--despite", month.release_job, *WHO).check(YES)
     month.earn(rows)
     assert month.compute() == "finished"
 
@@ -102,6 +102,20 @@ def test_redo_of_a_corrected_period__says_so_and_waits(month):
     assert (month.compute(), month.release()) == ("finished", "not_ready")
     month.follow(listed(month, "doubted", "redo_pays_corrected")[0], "--doubts")
     assert month.release() == "finished"
+
+
+@pytest.mark.default_for("postgresql-django")
+def test_redo_by_another_version__waits_unless_new_rates_are_meant(month):
+    def redo_with(version, *options):
+        month.ctl("start-over", month.run, "--discard", *options, *WHO).check(YES)
+        month.earn({"ann": 70 + version})
+        assert month.compute(version=version) == "finished"
+        return len(listed(month, "doubted", "redo_other_rates"))
+
+    month.earn({"ann": 70})
+    assert month.compute() == "finished"
+    # The second redo is still compared with the first result.
+    assert [redo_with(1), redo_with(1), redo_with(1, "--new-rates")] == [1, 1, 0]
 
 
 def test_dismissal_of_a_difference__does_not_cover_that_of_a_later_redo(month):

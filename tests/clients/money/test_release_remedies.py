@@ -78,7 +78,7 @@ def half_sent_and_started_over(month, **options):
     assert month.release(seal) == "finished"
     month.payer.work(month.kind, "no")
     month.await_counts(sent=2, waiting=1)
-    month.ctl("start-over", month.run, "--discard", "--despite", month.release_job, *WHO).check(0)
+    month.ctl("start-over", month.run, "--discard", "--new-rates", "--despite", month.release_job, *WHO).check(0)
     month.app.query("UPDATE earning SET amount = '9'")
     assert month.compute(**options).startswith("BasisChanged")
     month.await_counts(sent=2, withheld=1)

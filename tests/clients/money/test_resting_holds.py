@@ -31,7 +31,7 @@ def test_hold__rests_until_it_is_cleared_or_stopped(month):
 
 def test_redo__reaches_a_resting_transfer(month):
     hold(month, ["ann"])
-    month.ctl("start-over", month.run, "--discard", "--despite", month.release_job, *WHO).check(YES)
+    month.ctl("start-over", month.run, "--discard", "--new-rates", "--despite", month.release_job, *WHO).check(YES)
     month.await_counts(withheld=1)
     month.earn({"ann": 6})
     month.compute_again()

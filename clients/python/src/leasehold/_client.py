@@ -221,13 +221,12 @@ class Client:
           these rows are blocked while the job runs. A job needs `reads` or `watch`, or else `reads=[]`.
         - `watch`: a query, a Watch or a list of them, whose results must not change. `watch`, or a member of the list,
           may also be a function of a Period.
-        - `version`: a whole number, 0 by default. Raise the number with each change of your formula, or a half-paid
-          period is paid by two formulas.
+        - `version`: a whole number, 0 by default. Raise it if your formula changes outside your code, as in a view.
         - `exempt`: the tables that chunks may read unprotected, or that starting over may leave unchanged.
 
         **What the job writes**
 
-        If the job's input or `version` has changed after a failed attempt, the job starts over. The job first deletes
+        If the job's input, code or `version` has changed after a failed attempt, the job starts over. It first deletes
         the period's output, or calls `discard`.
 
         - `output`: an entry for each table that the job fills. An entry is the period's column, such as

@@ -31,6 +31,12 @@ BEGIN
       USING HINT = 'In a transaction that you roll back, DROP SCHEMA with CASCADE names it.';
   END IF;
 
+  -- Other code may pay from now on. A job that finds this row beside its calendar's asks where it must go on.
+  IF to_regclass('leasehold_job') IS NOT NULL THEN
+    INSERT INTO leasehold_job (run, part, fence, commits, state)
+    SELECT run, 'removed', 0, 0, 'done' FROM leasehold_job WHERE state = 'calendar' ON CONFLICT DO NOTHING;
+  END IF;
+
   FOR v_table IN SELECT t FROM unnest('{job,due,transfer,return}'::text[]) n, to_regclass('leasehold_' || n) t WHERE t IS NOT NULL LOOP
     FOR v_login IN SELECT r.rolname FROM pg_roles r JOIN pg_class c ON c.oid = v_table AND c.relowner <> r.oid
                     WHERE r.rolname IN (current_setting('leasehold.login'), current_setting('leasehold.forwarder')) LOOP

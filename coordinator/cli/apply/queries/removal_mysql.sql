@@ -58,6 +58,10 @@ this: BEGIN
     END IF;
   END IF;
 
+  -- Other code may pay from now on. A job that finds this row beside its calendar's asks where it must go on.
+  INSERT IGNORE INTO leasehold_job (run, part, fence, commits, state)
+  SELECT run, 'removed', 0, 0, 'done' FROM leasehold_job WHERE state = 'calendar';
+
   DROP TABLE IF EXISTS leasehold_outbox, leasehold_fate, leasehold_forwarder, leasehold_source;
   SELECT COUNT(*) > 0 INTO v_has_keys FROM leasehold_effect WHERE resource <> '';
   IF @leasehold_drops_records THEN

@@ -178,13 +178,13 @@ class BoundsTest {
     }
 
     @Test
-    void aHostInTheCalendarsZoneIsAskedOnlyIfItsCodePassesUtc() throws Exception {
+    void aHostInTheCalendarsZoneIsAskedToo() throws Exception {
         for (String zone : List.of("Asia/Seoul", "UTC")) {
             try (var beans = start("Asia/Seoul", "")) {
                 fillWithoutZone(zone);
                 assertEquals(FINISHED, beans.getBean(Billing.class).settle(name,
                         time -> time.withZoneSameInstant(ZoneId.of(zone)).toLocalDateTime()));
-                assertEquals(zone.equals("UTC"), problems().contains("columnZone"), problems());
+                assertTrue(problems().contains("columnZone"), problems());
             }
         }
     }

@@ -212,8 +212,7 @@ class EditsTest extends Shapes {
     void aTableThatAWatchHasOnlyAsAnAlias() throws Exception {
         var code = paying(id -> charge());
         JobCall call = job(PAYOUT).exempt("sale").watch("SELECT id AS charge FROM contract");
-        passes(call, code);
-        fails(() -> rehearse(call, code, Rehearsal::failOnDoubts), "read charge, but", "[watched_in_name_only]");
+        fails(call, code, "charge is neither guarded nor watched");
         rehearse(call.watch("SELECT rate FROM charge"), code, Rehearsal::failOnDoubts);
     }
 

@@ -71,6 +71,8 @@ class Attempt:
         """The tables that the code of a job's chunks has updated in other transactions."""
         self.before_read: Callable[[Route, str], None] | None = None
         """Gets each query that a framework runs outside a job's own transactions."""
+        self.named_reads = set[str]()
+        """On MySQL, the names that the statements of a job's chunks read from. Some may be no tables."""
         self.written = set[str]()
         """The tables that a job's chunks have written themselves, also those that then did not commit."""
         self._announcing = threading.Lock()

@@ -76,6 +76,8 @@ class ChunkScope:
     """The tables that other transactions than the job's have updated."""
     targets: set[str] = field(default_factory=set)
     """On MySQL, the tables that the statements of the job's transaction write, as their text shows them."""
+    sources: set[str] = field(default_factory=set)
+    """On MySQL, the names that its statements read from, by their text."""
     others: dict[object, Callable[[], object]] = field(default_factory=dict)
     """The other sessions and connections that it has used, and whether each has writes that are not committed."""
 
@@ -137,9 +139,9 @@ class Basis:
         """What identifies each watched query, in the order of `sources`."""
         return []
 
-    def has_constant_watch(self) -> bool:
-        """Whether a watched query has no WHERE, and so cannot be about one period."""
-        return False
+    def find_unfiltered_watches(self) -> list[int]:
+        """The numbers of the watched queries that have no WHERE, and so cannot be about one period."""
+        return []
 
     def guarded_types(self) -> set[str]:
         return set()
@@ -162,6 +164,10 @@ class Basis:
 
     def find_zone_dependent(self, bound: datetime) -> str | None:
         """A watched query that the session's time zone gives other rows than the bound's own would."""
+        return None
+
+    def find_local_time(self, bound: datetime) -> str | None:
+        """A watched query that takes a column of MySQL to be in the bound's zone."""
         return None
 
     def note_renewal(self, is_renewed: bool) -> None:

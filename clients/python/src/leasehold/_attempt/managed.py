@@ -1,6 +1,7 @@
 """Statements and commits that this package sees. Each is reported to the attempts whose work it is."""
 
 import contextlib
+import functools
 import os
 import weakref
 from collections.abc import Callable, Iterator, MutableMapping
@@ -9,6 +10,7 @@ from typing import Any
 
 from .. import _async, _backend
 from .._db import sql
+from .._db.sources import sources_of
 from .._db.statements import Kind, Statement, may_commit, tables_updated_by, targets_of
 from .._errors import LeaseError
 from .attempt import Attempt, Phase
@@ -124,10 +126,16 @@ def executing(route: Route, statement: Statement, is_autocommit: bool) -> Iterat
         raise
 
 
+_sources_of = functools.lru_cache(sources_of)
+
+
 def _tell_job(route: Route, statement: Statement) -> None:
     if (scope := chunk_scope.get()) and route.handle is scope.handle:
-        if statement.kind is not Kind.READ and sql.dialect(route.driver) == sql.MYSQL:
-            scope.targets.update(targets_of(statement.text))
+        if sql.dialect(route.driver) == sql.MYSQL:
+            if statement.kind is not Kind.READ:
+                scope.targets.update(targets_of(statement.text))
+            if "select" in statement.text.lower():  # This spares a long INSERT the search.
+                scope.sources.update(_sources_of(statement.text))
     elif statement.kind < Kind.WRITE:
         for attempt in current():
             if attempt.before_read:

@@ -85,8 +85,8 @@ class RunBasis(Basis):
     def watch_keys(self) -> list[str]:
         return [watcher.key for watcher in self._watchers]
 
-    def has_constant_watch(self) -> bool:
-        return any(watcher.is_unfiltered for watcher in self._watchers)
+    def find_unfiltered_watches(self) -> list[int]:
+        return [number for number, watcher in enumerate(self._watchers) if watcher.is_unfiltered]
 
     def guarded_types(self) -> set[str]:
         return self._guarded
@@ -105,6 +105,9 @@ class RunBasis(Basis):
 
     def find_zone_dependent(self, bound: datetime) -> str | None:
         return next((str(watcher) for watcher in self._watchers if watcher.depends_on_session(bound)), None)
+
+    def find_local_time(self, bound: datetime) -> str | None:
+        return next((str(watcher) for watcher in self._watchers if watcher.passes_local_time(bound)), None)
 
     def take(self, attempt: Attempt, resources: Iterable[str], until: float, earlier: str | None) -> str | None:
         """Comes after the grant and before any work. Returns the attempt's digest, if it has one."""

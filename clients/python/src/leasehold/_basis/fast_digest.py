@@ -52,3 +52,8 @@ def prefix_of(digest: str) -> str:
 def to_stored(digest: str) -> str:
     """The word that a job's record has for a digest of either form."""
     return prefix_of(digest) + hashlib.sha256(digest.encode()).hexdigest()
+
+
+def is_of_no_rows(stored: str) -> bool:
+    """Whether a job's record has this word for an empty result, on any server."""
+    return stored in map(to_stored, (PREFIX + "0", "0", "0 " + "0" * 64))

@@ -5,7 +5,7 @@ import hashlib
 import re
 import sys
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import partial
@@ -149,6 +149,12 @@ class Watcher:
         is_due = has_time(self._parameters) and not self._is_of_django
         return is_due and self._read(self._primary, compare, level="REPEATABLE READ")
 
+    def passes_local_time(self, bound: datetime) -> bool:
+        """Whether MySQL gets the bound as its own zone spells it. The drivers drop a time's zone."""
+        values = self._parameters.values() if isinstance(self._parameters, Mapping) else self._parameters or ()
+        times = [value.replace(tzinfo=None) for value in values if isinstance(value, datetime)]
+        return bound.replace(tzinfo=None) in times and not self._is_of_django and self._read(self._primary, _is_mysql)
+
     def explain(self, ask: Callable[[Any], T]) -> T | None:
         """None if it is known to be empty, or if the server refuses, as MySQL does for a view without SHOW VIEW."""
 
@@ -283,6 +289,10 @@ class Watcher:
     def _digest(self, driver: Any) -> str:
         of_query = fast_digest.of_query if self._is_fast else digest.of_query
         return of_query(driver, self._statement, self._parameters)
+
+
+def _is_mysql(driver: Any) -> bool:
+    return sql.dialect(driver) == sql.MYSQL
 
 
 class Watchers:

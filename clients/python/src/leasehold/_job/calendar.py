@@ -8,7 +8,7 @@ from typing import Literal, NamedTuple
 
 YEAR_MIN = 2000
 FAR = timedelta(days=366)
-# By default, a job's first call settles at most this many periods. Later calls search as many for late changes.
+# By default, a job's first call settles at most this many periods. Each search for late changes has as many.
 _RECENT = {"day": 7, "week": 4, "month": 3}
 _SPELLINGS = {
     "day": ("%Y-%m-%d", "%Y%m%d"),
@@ -54,6 +54,7 @@ class Calendar:
     All are spelled like `first`, such as "2026-06". A period is due `delay` seconds after its end, and is reported
     `late_after` seconds later. A job's first call settles at most `catch_up` periods: 7 days, 4 weeks or 3 months.
     `column_zone` is the zone of the values in time columns that have none. Bounds are given in it, or else in `zone`.
+    With `look_back`, the job searches only that many periods for late changes, but at least 7, 4 or 3.
     """
 
     def __init__(
@@ -66,15 +67,18 @@ class Calendar:
         late_after: float | timedelta = 12 * 3600,
         catch_up: int | None = None,
         column_zone: str | zoneinfo.ZoneInfo | None = None,
+        look_back: int | None = None,
     ) -> None:
         if every not in _SPELLINGS:
             raise ValueError(f"invalid calendar: a period is a 'day', 'week' or 'month', not {every!r}")
-        if catch_up is not None and not (isinstance(catch_up, int) and catch_up >= 0):
-            raise ValueError(f"invalid calendar: catch_up must be a number of periods, not {catch_up!r}")
+        for name, count in (("catch_up", catch_up), ("look_back", look_back)):
+            if count is not None and not (isinstance(count, int) and count >= 0):
+                raise ValueError(f"invalid calendar: {name} must be a number of periods, not {count!r}")
         self.every = every
         self.first = first
         self.zone = str(zone)
         self.catch_up = catch_up
+        self.look_back = look_back
         self.delay = _duration("delay", delay)
         self.late_after = _duration("late_after", late_after)
         self.column_zone = None if column_zone is None else str(column_zone)

@@ -9,13 +9,13 @@ from .. import _backend
 from .. import _messages as messages
 from .._errors import LeaseError, did_not_begin
 from .._link.kafka import log
-from .._link.link import clock
 from .._reason import Reason
 from .._wire import Json, fields, millis, reason_of
-from .calendar import Calendar, Period, read_name
+from .calendar import Calendar, Period
 from .call import Host, Outcome, PeriodCall
 from .checks import period_boundaries, period_names
-from .checks.late_changes import LateChangeCheck, holding_jobs, store_change
+from .checks.late_changes import store_change
+from .late_change_search import LateChangeSearch
 from .settled_mark import SettledMark
 from .spec import JobSpec
 from .store import job_table, leftovers
@@ -25,9 +25,6 @@ from .store.job_store import JobStore
 from .transactions import Transactions
 
 REMINDER_S = 86400  # The calendar is reported this often, in case the coordinator has lost it.
-# A search for late changes that takes longer than FREE_S is followed by a pause of PAUSE_FACTOR times its length.
-FREE_S, PAUSE_FACTOR = 0.1, 100
-PAUSE_MAX_S = 86400  # A pause that seems longer was noted by a clock that ran ahead.
 _SETTLED = (PeriodState.FINISHED, PeriodState.CLOSED)
 
 
@@ -41,15 +38,13 @@ class CalendarCall:
         self._row = CalendarRow(job.label, transactions)
         self._states: dict[str, PeriodState] = {}
         """The state of each recorded period, by its name. While the SettledMark holds, it has only the recent ones."""
-        self._just_compared: str | None = None
-        """The period that this call has completed last, and that so needs no search for late changes."""
+        self._search = LateChangeSearch(job, calendar, self._row, transactions, self._report)
 
     def settle(self, reopen_periods: Callable[[Transactions], None] | None) -> Outcome:
         """`reopen_periods` is a release's step before it reads what it owes."""
-        if self._job.holds_on_change:
-            holding_jobs[self._job.label] = self._job
-        else:
-            holding_jobs.pop(self._job.label, None)
+        self._search.serve_release()
+        if self._row.was_removed:
+            self._accept_return()
         mark = SettledMark(self._job, self._calendar, self._transactions)
         if mark.holds():
             self._states = dict.fromkeys(mark.recent_periods, PeriodState.FINISHED)
@@ -68,16 +63,18 @@ class CalendarCall:
 
     def _settle_owed(self) -> Outcome:
         finished_before = self._numbers_in(PeriodState.FINISHED)
+        if self._job.seal_columns and self._find_owed() and PeriodState.FINISHED not in self._states.values():
+            self._row.update(began_at=int(_backend.current.now().timestamp()))
         has_finished_any = False
         while owed := self._find_owed():
             if self._host.stop.is_asked:
                 return Outcome.STOPPED
             outcome = self._settle_oldest(owed)
             if outcome is Outcome.NOT_READY:
-                self._search_for_late_changes()
+                self._search.run(self._states)
             if outcome is Outcome.FINISHED:
                 has_finished_any = True
-                self._compare_after_finish(owed[0], finished_before)
+                self._search.run_after_finish(owed[0], finished_before, self._numbers_in(PeriodState.FINISHED))
             elif outcome is not Outcome.ALREADY_FINISHED:
                 return outcome
         self._report_and_compare()
@@ -86,7 +83,7 @@ class CalendarCall:
     def _report_and_compare(self) -> None:
         if self._is_worth_reporting(self._next_name(), self._describe_calendar()):
             self._try_report(self._next_name(), {})
-        self._search_for_late_changes()
+        self._search.run(self._states)
 
     def _settle_oldest(self, owed: list[int]) -> Outcome:
         oldest, *later = owed
@@ -102,7 +99,7 @@ class CalendarCall:
                 log.info("%s holds up %d later periods", run, len(later))
         if misfit and outcome is Outcome.FINISHED:
             log.warning("%s has finished, but %s", run, misfit)
-            store_change(JobStore(run), self._transactions, Reason(misfit))
+            store_change(JobStore(run), self._transactions, Reason(misfit), holds=self._job.holds_on_change)
             self._try_report(period.name, {"code": "changed", "reason": reason_of(misfit)})
         return outcome
 
@@ -110,7 +107,7 @@ class CalendarCall:
         call = PeriodCall(self._job, period, self._host._replace(report=self._report), self._transactions)
         outcome = call.settle(is_table_new=is_table_new)
         if call.has_compared:
-            self._just_compared = period.name
+            self._search.just_compared = period.name
         if call.is_closed:
             run = self._job.run_of(period.name)
             log.info("%s was closed by an operator", run)
@@ -142,6 +139,14 @@ class CalendarCall:
             if number is not None and number >= 0:
                 self._refuse_period(name, messages.RECORD_LEFT_OVER.reason())
 
+    def _accept_return(self) -> None:
+        """Other code may have paid while Leasehold was removed. A new `first` says where the job must go on."""
+        self._states = job_table.read_period_states(self._transactions, self._job.label)
+        has_old_first = self._states.get(self._calendar.first) in _SETTLED
+        if has_old_first and not self._job.is_release and (owed := self._find_owed()):
+            self._refuse(messages.BACK_AFTER_REMOVAL.reason(self._calendar._name(owed[0])))
+        self._row.forget_removal()
+
     def _accept_calendar(self) -> None:
         """Checks the calendar against the one that the job has had so far, and stores what is new."""
         calendar, note = self._calendar, self._row.note
@@ -157,8 +162,9 @@ class CalendarCall:
 
     def _store_terms(self) -> None:
         terms = self._terms_to_store()
-        if terms and self._row.note.terms != terms:
-            self._row.update(terms=terms)
+        note = self._row.note
+        if terms and (note.terms, note.holds) != (terms, self._job.holds_on_change):
+            self._row.update(terms=terms, holds=self._job.holds_on_change)
 
     def _accept_new_periods(self, terms: Json | None) -> None:
         calendar = self._calendar
@@ -220,48 +226,6 @@ class CalendarCall:
         note = self._row.note
         age_s = abs(_backend.current.now().timestamp() - note.reported_at)
         return note.reported != _digest_of(name, data) or age_s >= REMINDER_S
-
-    def _compare_after_finish(self, number: int, finished_before: list[int]) -> None:
-        """Compares what the usual search would miss: the period after a redo, or the one that is no longer recent."""
-        if not callable(self._job.watch):
-            return
-        later = [other for other in finished_before if other > number]
-        no_longer_recent = self._numbers_in(PeriodState.FINISHED)[: -self._calendar._recent]
-        numbers = [other for other in later[:1] or no_longer_recent[-1:] if other in finished_before]
-        try:
-            check = LateChangeCheck(self._job, self._transactions, self._report)
-            check.compare([self._calendar._period(other) for other in numbers])
-        except Exception as error:
-            log.warning("%s cannot look for late changes: %s", self._job.label, error)
-
-    def _search_for_late_changes(self) -> None:
-        """An error only warns, because the call has done what it owes."""
-        now_s = _backend.current.now().timestamp()
-        began = clock()
-        reads_by_period = callable(self._job.watch) or self._job.after
-        is_pausing = 0 < self._row.note.compare_at - now_s <= PAUSE_MAX_S
-        if is_pausing or not reads_by_period:
-            return
-        recent = self._numbers_in(PeriodState.FINISHED)[-self._calendar._recent :]
-        periods = [period for period in map(self._calendar._period, recent) if period.name != self._just_compared]
-        try:
-            periods += self._read_before_first(len(recent))
-            LateChangeCheck(self._job, self._transactions, self._report).compare(periods)
-            spent_s = clock() - began
-            if spent_s > FREE_S:
-                self._row.update(compare_at=int(now_s + min(PAUSE_FACTOR * spent_s, PAUSE_MAX_S)))
-        except Exception as error:
-            log.warning("%s cannot look for late changes: %s", self._job.label, error)
-
-    def _read_before_first(self, own_count: int) -> list[Period]:
-        """Returns the periods of an earlier calendar that are still recent, because this one has finished only few."""
-        count = self._calendar._recent - own_count
-        if count <= 0:
-            return []
-        finished = (name for name, state in self._states.items() if state is PeriodState.FINISHED)
-        dated = sorted((days.first, name) for name in finished if (days := read_name(name)))
-        names = [name for day, name in dated if day < self._calendar._first_day][-count:]
-        return [JobStore(self._job.run_of(name)).read_period(self._transactions).plan.period(name) for name in names]
 
 
 def _digest_of(name: str, data: Json) -> str:

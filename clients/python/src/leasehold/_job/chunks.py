@@ -260,6 +260,7 @@ class ChunkLoop:
         finally:
             self._has_written |= self._has_written_in(opened, chunk)
             self._attempt.updated_apart.update(scope.updated_apart)
+            self._attempt.named_reads.update(scope.sources)
             self._has_committed_elsewhere = not self._has_written and scope.other_commits > AUDIT_COMMITS
 
     def _has_written_in(self, opened: OpenTransaction, chunk: Chunk) -> bool:

@@ -1,5 +1,6 @@
 """The calendar and the kind that a release takes from the job that it follows, through that job's own row."""
 
+from .. import _backend
 from .. import _messages as messages
 from .._errors import LeaseError
 from .._wire import Json
@@ -10,13 +11,16 @@ from .store.job_row import PeriodState
 from .store.job_store import JobStore
 from .transactions import Transactions
 
+TOGETHER_S = 86400  # A release that is first called this soon after its job was deployed together with that.
+
 
 def find(
     transactions: Transactions, *, kind: str | None, release: str, job: str, first: str | None
 ) -> tuple[str, Calendar]:
     """Returns the job's kind, and the release's calendar. `kind` and `first` are the release's options."""
-    is_table_new = JobStore("").read_or_create(transactions) is None
-    texts = {} if is_table_new else job_table.read_calendars(transactions)
+    JobStore("").read_or_create(transactions)
+    with transactions.on_driver() as driver:
+        texts = job_table.read_calendars(driver)
     notes = {label: CalendarNote.parse(text) for label, text in texts.items()}
     terms_by_kind = dict[str, Json]()
     for label, note in notes.items():
@@ -36,11 +40,20 @@ def find(
             unsent = _read_unsent(transactions, f"{kind}/{job}", f"{kind}/{release}")
             numbers = [number for number in map(old._number, unsent) if number is not None and number >= 0]
             return kind, old if any(old._period(number).start < new._period(0).start for number in numbers) else new
+    if first is None and own_note is None and _has_older_periods(transactions, f"{kind}/{job}", notes):
+        raise LeaseError(messages.RELEASE_ADDED.reason(job, release, terms["first"]))
     if first := choose_first(first, own_note, terms["first"]):
         return kind, calendar_of(terms, first)
     if own_note and own_note.terms:
         raise LeaseError(messages.FIRST_LATER.reason(job, terms["first"], release, own_note.terms["first"]))
     raise LeaseError(messages.FIRST_UNKNOWN.reason(release))
+
+
+def _has_older_periods(transactions: Transactions, job: str, notes: dict[str, CalendarNote]) -> bool:
+    """Whether the job has been finishing periods for so long that other means may have paid them."""
+    if _backend.current.now().timestamp() - notes[job].began_at < TOGETHER_S:
+        return False
+    return PeriodState.FINISHED in job_table.read_period_states(transactions, job).values()
 
 
 def _read_unsent(transactions: Transactions, job: str, release: str) -> list[str]:

@@ -1,5 +1,6 @@
 """What the user has declared about a job. `Client.settle` documents each option."""
 
+import functools
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -8,6 +9,7 @@ from .._basis import fast_digest
 from .._db.database import Source
 from .._reason import Reason
 from .._wire import check_name
+from . import code_digest
 from .calendar import Calendar, Period
 from .chunks import Chunk, Part, Work
 from .output.entries import as_list, parse_kept
@@ -109,6 +111,10 @@ class JobSpec:
     def is_release(self) -> bool:
         return self.release is not None
 
+    @functools.cached_property
+    def builds(self) -> list[str]:
+        """What a plan's `builds` is if only this code has written the period. A release has no code of the user's."""
+        return [] if self.is_release else [code_digest.digest_of(self.steps.values())]
 
     def prefers_fast_digests(self, stored_basis: str | None) -> bool:
         """A period keeps its form of digests. A host without the fast form starts over, so the job must be able to."""

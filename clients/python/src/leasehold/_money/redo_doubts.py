@@ -9,7 +9,7 @@ from .._job.sealing.seal_faults import fault_of_payment
 from .._job.sealing.sealed_rows import SealedRows
 from .._job.store.plan import Plan
 from .._reason import Reason
-from . import built_on, names
+from . import built_on, names, paid_before
 from .preview import NO_CURRENCY, ZERO, Payment, ReleasePreview, TransferBalance, preview_of, totals_of
 from .released import ReleasedPeriod
 
@@ -17,12 +17,14 @@ NAMED_MAX = 2  # A doubt must fit into a report. The sealed list has all payees.
 
 
 def find(driver: Any, run: str, plan: Plan) -> list[Reason]:
-    """Returns the doubts about the plan's seal. There are none unless the period has been redone."""
+    """Returns the doubts about the plan's seal. There are none unless it is redone, or its job is new."""
     if plan.seal_fault:
         return []
     doubts = _compare_payments(driver, run, plan)
     if built_on.is_corrected(driver, run):
         doubts.append(messages.REDO_PAYS_CORRECTED.reason())
+    if repetition := paid_before.find(driver, run, plan):
+        doubts.append(repetition)
     return doubts
 
 

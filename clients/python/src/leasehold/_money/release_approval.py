@@ -7,6 +7,7 @@ from .._job.checks.late_changes import LateChangeCheck, holding_jobs, report_una
 from .._job.chunks import require_boolean
 from .._job.result import PeriodResult
 from .._job.sealing.sealed_rows import SealedRows
+from .._job.store.calendar_row import CalendarRow
 from .._job.store.job_store import JobStore
 from .._job.store.plan import Plan
 from .._job.transactions import Transactions
@@ -35,22 +36,35 @@ class ReleaseApproval:
             return messages.RELEASE_IN_DOUBT.reason(run)
         is_approved = self._is_approved(period, plan, transactions)
         # The comparison comes second, so that it finds each change from before the approval.
-        is_held = self._is_held_by_change(period, transactions)
+        hold = self._find_hold(period, plan, transactions, may_ask_job=is_approved)
         if not is_approved:
             return _find_edit(run, plan, transactions) or messages.AWAITING_APPROVAL.reason(run, plan.seal)
-        return messages.RELEASE_OUTDATED.reason(run) if is_held else None
+        return hold
 
     def _is_approved(self, period: str, plan: Plan, transactions: Transactions) -> bool:
         with transactions.begin():
             return require_boolean(self._approved(PeriodResult._of(period, plan)), "approved")
 
-    def _is_held_by_change(self, period: str, transactions: Transactions) -> bool:
+    def _find_hold(self, period: str, plan: Plan, transactions: Transactions, *, may_ask_job: bool) -> Reason | None:
+        run = f"{self._sealed_job}/{period}"
         if self._has_holding_change(period, transactions):
+            return messages.RELEASE_OUTDATED.reason(run)
+        if job := holding_jobs.get(self._sealed_job):
+            LateChangeCheck(job, transactions, self._report_on).compare([plan.period(period)])
+        elif may_ask_job and not self._has_job_compared(period, plan, transactions):
+            return messages.RELEASE_UNCOMPARED.reason(run)
+        return messages.RELEASE_OUTDATED.reason(run) if self._has_holding_change(period, transactions) else None
+
+    def _has_job_compared(self, period: str, plan: Plan, transactions: Transactions) -> bool:
+        """Only the job's own process has its watched queries, so this asks the job's next call to repeat them."""
+        if not plan.watched_digests:
             return True
-        job = holding_jobs.get(self._sealed_job)
-        if job and job.calendar and (number := job.calendar._number(period)) is not None and number >= 0:
-            LateChangeCheck(job, transactions, self._report_on).compare([job.calendar._period(number)])
-            return self._has_holding_change(period, transactions)
+        row = CalendarRow(self._sealed_job, transactions)
+        question = f"{period} {plan.first_fence}"
+        if not row.note.holds or row.note.answered == question:
+            return True
+        if row.note.asked != question:
+            row.update(asked=question)
         return False
 
     def _has_holding_change(self, period: str, transactions: Transactions) -> bool:

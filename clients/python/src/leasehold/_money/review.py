@@ -5,9 +5,9 @@ from decimal import Decimal
 from typing import Any, NamedTuple
 
 from .. import _messages as messages
+from .._job.sealing.minor_units import format_amount
 from .._link.kafka import log
 from . import spreadsheet
-from .minor_units import format_amount
 from .preview import NO_CURRENCY, ZERO, Payment, totals_of
 from .sealed_list import SealedList
 

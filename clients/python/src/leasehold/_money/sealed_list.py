@@ -11,12 +11,12 @@ from .. import _messages as messages
 from .._db.database import Source
 from .._errors import Unsendable
 from .._job.result import read_finished_plan
+from .._job.sealing.minor_units import has_fraction
 from .._job.sealing.seal_faults import fault_of_payment, find_fault
 from .._job.sealing.sealed_rows import SealedRows
 from .._job.store.plan import Plan
 from .._job.transactions import Transactions
 from . import names, spreadsheet
-from .minor_units import has_fraction
 from .preview import Payment, ReleasePreview, preview_of, totals_of
 from .released import ReleasedPeriod
 from .sealed_copy import refuse_fault
@@ -89,6 +89,7 @@ def read_list(database: Source, job: str, period: str) -> SealedList | None:
         return None
     if plan.seal is None:
         raise Unsendable(messages.UNSEALED.reason(run))
+    refuse_fault(run, plan.seal_fault)
     with contextlib.closing(Transactions(database)) as transactions, transactions.reading() as driver:
         amounts = _read_amounts(SealedRows(driver, run, plan), run, plan.seal)
         released = ReleasedPeriod(driver, run)

@@ -3,7 +3,7 @@
 import contextlib
 import re
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from decimal import Decimal
 from typing import Any, NamedTuple
 
@@ -81,7 +81,6 @@ class Protection:
         watched = {table for text, _ in self._watches for table in sources_of(text or "")}
         self.named = {name for name in tables_now if table_usage.bare_name(name) in watched}
         self._learn_guards(tables_now, keys, guarded)
-
 
     def _learn_guards(self, tables_now: Snapshot, keys: list[Key], guarded: Collection[str] | None) -> None:
         if guarded is not None:

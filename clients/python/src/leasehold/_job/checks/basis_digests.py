@@ -48,6 +48,8 @@ class BasisDigests:
                 changed.append(source.label)
         return f"{' and '.join(changed)} changed" if changed else None
 
+    def label_at(self, place: int) -> str:
+        return self._sources[place].label
 
     def has_earlier_job_changed(self, stored_basis: str | None) -> bool:
         return bool(self._job.after) and self.of_earlier_job not in digests_in(stored_basis)

@@ -8,7 +8,6 @@ from ..spec import JobSpec
 from ..store.part_note import PartNote
 
 
-
 def find_codes(job: JobSpec, basis: Basis, note: PartNote, watches_current_rows: bool) -> list[str]:
     """Logs the findings, and returns their codes. `note` is that of all parts together."""
     findings = []

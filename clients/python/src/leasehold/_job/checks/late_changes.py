@@ -24,7 +24,7 @@ Report = Callable[[str, Json], Json]
 """Sends a report about the period with that name, and returns the coordinator's answer."""
 
 holding_jobs: dict[str, JobSpec] = {}
-"""The jobs with `hold_on_change` that this process has called, by label. Their releases repeat their queries."""
+"""The jobs that hold on a change, and that this process has called, by label. Their releases repeat their queries."""
 
 
 class LateChangeCheck:
@@ -33,26 +33,29 @@ class LateChangeCheck:
         self._transactions = transactions
         self._report = report
 
-    def compare(self, periods: list[Period]) -> None:
+    def compare(self, periods: list[Period], older: Period | None = None) -> None:
+        """`older` is one more period, which is no longer recent."""
         with contextlib.closing(Watchers(self._job.guard_database)) as watchers:
             for period in periods:
-                self._compare_period(period, watchers)
+                self._compare_period(period, watchers, is_recent=True)
+            if older:
+                self._compare_period(older, watchers, is_recent=False)
 
-    def _compare_period(self, period: Period, watchers: Watchers) -> None:
+    def _compare_period(self, period: Period, watchers: Watchers, *, is_recent: bool) -> None:
         store = JobStore(self._job.run_of(period.name))
         row = store.read_period(self._transactions)
         if row.state is not PeriodState.FINISHED or not (row.plan.watched_digests or row.plan.late):
             return
         # A change is stored before it is reported, so that the approver sees it while Kafka is unavailable too.
-        plan = self._find_changes(period, row, watchers)
+        plan = self._find_changes(period, row, watchers, is_recent=is_recent)
         if plan != row.plan:
             store.replace(self._transactions, row, PeriodState.FINISHED, plan.to_text())
         if plan.late and plan.late.unanswered:
             report_unanswered(store, period.name, self._transactions, self._report)
 
-    def _find_changes(self, period: Period, row: JobRow, watchers: Watchers) -> Plan:
+    def _find_changes(self, period: Period, row: JobRow, watchers: Watchers, *, is_recent: bool) -> Plan:
         late = row.plan.late or _note_of_earlier_client(row)
-        digests = WatchedDigests(self._job, period, row.plan.watched_digests, late.former)
+        digests = WatchedDigests(self._job, period, row.plan.watched_digests, late.former, is_recent=is_recent)
         for change in (digests.find_change(watchers), self._compare_earlier_job(period, digests.present)):
             if change:
                 log.warning("%s has finished, but %s", self._job.run_of(period.name), change)
@@ -74,11 +77,11 @@ class LateChangeCheck:
         return messages.EARLIER_REDONE.reason(self._job.after)
 
 
-def store_change(store: JobStore, transactions: Transactions, change: Reason) -> None:
+def store_change(store: JobStore, transactions: Transactions, change: Reason, *, holds: bool) -> None:
     """Keeps another finding about a finished period like a late change, so that the approver sees it too."""
     row = store.read_period(transactions)
     if row.state is PeriodState.FINISHED:
-        late = (row.plan.late or LateNote()).with_change(change)
+        late = replace((row.plan.late or LateNote()).with_change(change), holds=holds)
         store.replace(transactions, row, PeriodState.FINISHED, replace(row.plan, late=late).to_text())
 
 

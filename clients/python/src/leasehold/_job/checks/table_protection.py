@@ -27,10 +27,16 @@ class TableProtectionCheck:
         self._usage = note.usage
         self._declared = tables_of(job.output) | bare_names(job.exempt) | {UNSEEN}
 
-    def find_unprotected(self, period: str, basis: Basis, transactions: Transactions) -> frozenset[str]:
-        """Returns the tables that the chunks have only read, and whose edits would go unnoticed."""
+    def find_unprotected(
+        self, period: str, basis: Basis, transactions: Transactions, named_reads: set[str]
+    ) -> frozenset[str]:
+        """Returns the tables that the chunks have only read, and whose edits would go unnoticed.
+
+        `named_reads` come from the text of the chunks' statements. They show what MySQL's locks leave in doubt or hide.
+        """
         job = self._job
-        tables = self._usage.reads - self._usage.writes - self._declared - bare_names(basis.watched_tables())
+        named = set() if _backend.current.may_share_transaction else set(filter(is_user_table, named_reads))
+        tables = (self._usage.reads | named) - self._usage.writes - self._declared - bare_names(basis.watched_tables())
         if not tables:
             return tables
         with transactions.on_driver() as driver:
@@ -39,7 +45,8 @@ class TableProtectionCheck:
             if tables and job.guard_database == transactions.source:
                 tables -= table_usage.find_guarded(driver, basis.guarded_types())
             if tables:
-                tables -= table_usage.find_seemingly_read(driver, self._usage.writes)
+                certain = self._usage.reads - table_usage.find_seemingly_read(driver, self._usage.writes)
+                tables &= certain | table_usage.find_base_tables(driver, named)
         if tables:  # A watched query may read them through a view.
             for watched in basis.explain_watches(lambda driver: table_usage.find_usage(driver, job.name)):
                 if watched:

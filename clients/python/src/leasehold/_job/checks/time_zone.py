@@ -8,7 +8,15 @@ from ..spec import JobSpec
 
 
 def find_misread_bounds(job: JobSpec, period: Period, basis: Basis) -> Reason | None:
-    query = basis.find_zone_dependent(period.start) if job.calendar else None
+    if not job.calendar:
+        return None
+    is_zone_assumed = job.calendar.column_zone is None and period.start.utcoffset()
+    if is_zone_assumed and (query := basis.find_local_time(period.start)):
+        return messages.ZONE_MISMATCH.reason(
+            "a watched query compares the period's bounds with a column that has no zone. Name the zone of that "
+            f"column's values in the calendar, such as column_zone='UTC' or column_zone='{job.calendar.zone}': {query}"
+        )
+    query = basis.find_zone_dependent(period.start)
     if not query:
         return None
     return messages.ZONE_MISMATCH.reason(

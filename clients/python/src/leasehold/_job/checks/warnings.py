@@ -65,7 +65,9 @@ class Warnings:
     def _check_tables(self, protection: TableProtectionCheck) -> None:
         basis = self._attempt.basis
         updated_apart = protection.find_updated_apart(self._attempt.updated_apart)
-        unprotected = protection.find_unprotected(self._period.name, basis, self._transactions)
+        unprotected = protection.find_unprotected(
+            self._period.name, basis, self._transactions, self._attempt.named_reads
+        )
         misread_bounds = time_zone.find_misread_bounds(self._job, self._period, basis)
         self.add(updated_apart)
         if unprotected:

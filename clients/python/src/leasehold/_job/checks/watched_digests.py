@@ -48,7 +48,11 @@ def _keys_of_next(job: JobSpec, period: Period, watchers: Watchers) -> set[str]:
 class WatchedDigests:
     """One comparison. Afterwards, `present` and `former` are the digests to store."""
 
-    def __init__(self, job: JobSpec, period: Period, stored: dict[str, str], former: dict[str, str]) -> None:
+    def __init__(
+        self, job: JobSpec, period: Period, stored: dict[str, str], former: dict[str, str], *, is_recent: bool
+    ) -> None:
+        """For a period that is no longer recent, neither archiving all of its rows nor a new query is a change."""
+        self._is_recent = is_recent
         self._job = job
         self._period = period
         self._run = job.run_of(period.name)
@@ -73,7 +77,7 @@ class WatchedDigests:
         self.former = self._unused or self.former
         if changed:
             return messages.LATE_ROWS.reason(_tables_of(changed + differing))
-        return messages.QUERY_CHANGED.reason(_tables_of(differing)) if differing else None
+        return messages.QUERY_CHANGED.reason(_tables_of(differing)) if differing and self._is_recent else None
 
     def _queries(self, watchers: Watchers) -> dict[str, Watcher]:
         return {watcher.key: watcher for watcher in watchers.of(for_period(self._job.watch, self._period))}
@@ -88,6 +92,8 @@ class WatchedDigests:
         now = self._read(watcher, is_fast=bool(fast_digest.prefix_of(before)))
         if fast_digest.prefix_of(now) != fast_digest.prefix_of(before):
             log.warning("%s: %s, so only later changes will be reported", self._run, messages.OTHER_DIGEST_FORM())
+            return False
+        if not self._is_recent and fast_digest.is_of_no_rows(now):
             return False
         if now != before:
             log.info("%s: the result of this watched query has changed: %s", self._run, watcher)

@@ -36,6 +36,8 @@ SEEMINGLY_READ_MYSQL = """
     SELECT table_name, NULL FROM information_schema.views WHERE table_schema = DATABASE()
     UNION SELECT table_name, referenced_table_name FROM information_schema.key_column_usage
      WHERE table_schema = DATABASE() AND referenced_table_name IS NOT NULL"""
+BASE_TABLES_MYSQL = """
+    SELECT table_name FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type = 'BASE TABLE'"""
 # The tables with a trigger of the user's, and * if MySQL hides triggers from this login.
 TRIGGERED_MYSQL = """
     SELECT event_object_table FROM information_schema.triggers
@@ -140,6 +142,11 @@ def find_seemingly_read(driver: Any, writes: frozenset[str]) -> set[str]:
         if len(names) == 1 or names & writes:
             found |= names
     return found
+
+
+def find_base_tables(driver: Any, names: set[str]) -> set[str]:
+    """Returns the names that are tables of MySQL's present database, and not views, aliases or functions."""
+    return {sql.text_of(name).lower() for (name,) in sql.rows(driver, BASE_TABLES_MYSQL)} & names if names else set()
 
 
 def _query_for_locks(driver: Any) -> str | None:

@@ -92,7 +92,8 @@ class PeriodBeginning:
 
     def _begin_anew(self, row: JobRow) -> None:
         held = self._held
-        plan = Plan(reversed_rows=row.plan.reversed_rows, input_doubts=held.warnings.check_input())
+        input_doubts = held.warnings.check_input()
+        plan = Plan(builds=held.job.builds, reversed_rows=row.plan.reversed_rows, input_doubts=input_doubts)
         plan = held.job.declare_in(plan, held.period)
         with held.transactions.on_driver() as driver:
             held.store.reset(driver, held.digests.to_text(), plan, held.record.part_rows)
@@ -104,6 +105,8 @@ class PeriodBeginning:
         # A completion that was never confirmed may have left these, for options that the job no longer declares.
         plan = replace(row.plan, seal=None, is_seal_checked=False, seal_fault=None, doctor_codes=[])
         plan = replace(held.job.declare_in(plan, held.period), first_fence=row.require_first_fence())
+        if not all(held.record.row_of(part).has_ended for part in held.parts):
+            plan = replace(plan, builds=list(dict.fromkeys(plan.builds + held.job.builds)))
         with held.transactions.on_driver() as driver:
             held.store.update_period(driver, plan=plan, fences=f"{row.fences},{held.run.fence}")
 
@@ -118,6 +121,7 @@ class PeriodBeginning:
             row.plan,
             first_fence=row.require_first_fence(),
             version=held.job.version,
+            builds=held.job.builds,
             is_outdated=False,
             accepted_changes=[*row.plan.accepted_changes, accepted],
         )

@@ -3,19 +3,22 @@
 from dataclasses import replace
 
 from ... import _messages as messages
+from ..._basis import fast_digest
 from ..._link.kafka import log
 from ..._reason import Reason
 from ..._wire import reason_of
-from ..checks import doctor, older_version, paid_marks, readiness, watched_digests
+from ..checks import doctor, paid_marks, readiness, watched_digests
+from ..checks.contradictions import ContradictionCheck
 from ..checks.table_protection import TableProtectionCheck
 from ..chunks import Work, call_function, require_boolean
 from ..output.output import Counts
 from ..result import totals_as_text
 from ..rules import period_decision
 from ..rules.period_decision import Action, Cause, Decision, Fact
-from ..sealing.seal_faults import find_fault
+from ..sealing import seal_faults
 from ..sealing.sealed_rows import SealedRows
 from ..store.job_row import PERIOD, JobRow, PeriodState
+from ..store.plan import Plan
 from ..transactions import OpenTransaction
 from .facts import PeriodFacts
 from .held_period import HeldPeriod
@@ -59,7 +62,7 @@ class CompletionTransaction:
         """A fault in the sealed list stops only the release, because the rows themselves may be right."""
         held = self._held
         sealed = SealedRows(self._driver, held.label, self.plan, held.period)
-        fault = find_fault(sealed)
+        fault = seal_faults.find_fault(sealed) or seal_faults.find_unpayable(sealed, held.job.exempt)
         if fault:
             log.error(messages.UNSENDABLE(f"{held.run} cannot be released, because it", fault))
         self.plan = replace(self.plan, seal=sealed.digest(), is_seal_checked=True, seal_fault=fault)
@@ -80,29 +83,34 @@ class CompletionTransaction:
             plan = replace(plan, watched_digests=digests)
         if job.totals:
             plan = replace(plan, totals=totals_as_text(call_function(job.totals, held.chunk_in(self._opened))))
-        plan = replace(
-            plan,
-            doctor_codes=doctor.find_codes(job, held.basis, held.record.note, self._watches_current_rows(digests)),
-            older_version=older_version.describe(self._driver, job),
-        )
+        watches_rates = bool(self._find_shared_watches(digests))
+        plan = replace(plan, doctor_codes=doctor.find_codes(job, held.basis, held.record.note, watches_rates))
         if job.seal_columns:
             plan = replace(plan, output_use=TableProtectionCheck(job, held.record.note).find_output_use(held.basis))
         if job.release:
             plan = job.release.conclude(held.chunk_in(self._opened), plan)
         self.plan = plan
 
-    def _watches_current_rows(self, digests_of_period: dict[str, str]) -> bool:
-        """Whether a watched query is the same for each period, as one of rates is."""
+    def _find_shared_watches(self, digests_of_period: dict[str, str]) -> list[int]:
+        """Returns the numbers of the watched queries that are the same for each period, as one of rates is."""
         held = self._held
         if not held.job.calendar:
-            return held.basis.has_constant_watch()
-        return len(digests_of_period.keys() - {watched_digests.EARLIER_JOB}) < len(set(held.basis.watch_keys()))
+            return held.basis.find_unfiltered_watches()
+        own_keys = {key.removeprefix(fast_digest.PREFIX) for key in digests_of_period}
+        return [number for number, key in enumerate(held.basis.watch_keys()) if key not in own_keys]
+
+    def _find_contradictions(self, plan: Plan) -> list[Reason]:
+        held = self._held
+        places = [0, *(number + 1 for number in self._find_shared_watches(plan.watched_digests))]
+        check = ContradictionCheck(self._driver, held.job, held.period.name, plan)
+        return check.find(self._row.basis, {place: held.digests.label_at(place) for place in places})
 
     def _add_doubts(self, input_doubts: list[str]) -> None:
         held, warnings, plan = self._held, self._held.warnings, self.plan
         if input_doubts:
             plan = replace(plan, input_doubts=input_doubts)
         doubts: list[str | Reason] = [*plan.doubts, *plan.input_doubts, *warnings.reported]
+        doubts += self._find_contradictions(plan)
         if plan.seal:
             doubts += held.job.redo_check(self._driver, held.label, plan)
             if lost_marks := paid_marks.describe_loss(self._driver, held.label, plan):

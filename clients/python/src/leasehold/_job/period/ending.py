@@ -6,6 +6,7 @@ from ... import _messages as messages
 from ..._errors import BasisChanged, CheckFailed, LeaseError, Unsendable, did_not_begin
 from ..._link.kafka import log
 from ..._reason import Reason
+from ..checks import contradictions
 from ..checks.table_protection import hint_at_own_change
 from ..result import published_result
 from ..rules import failure_decision
@@ -49,9 +50,10 @@ class PeriodEnding:
         raise did_not_begin(str(held.run), reason)
 
     def _reports_after(self, plan: Plan) -> list[str]:
-        reports = [report for report in (plan.lost_marks, plan.older_version) if report]
+        reports = [plan.lost_marks] if plan.lost_marks else []
         if plan.seal:  # Operators see a sealed period's doubts already, because those hold its release.
             return reports
+        reports += [doubt for doubt in plan.doubts if Reason.parse(doubt).code in contradictions.CODES]
         if plan.started_over_blind:
             reports.append(messages.BLIND_START_OVER())
         return reports + plan.input_doubts

@@ -31,6 +31,7 @@ class PeriodFacts:
         if any(row.commits for row in self._part_rows.values()):
             self._add_progress()
             self._add_steps()
+            self._add_code()
 
     def __contains__(self, fact: object) -> bool:
         return fact in self._reasons
@@ -118,6 +119,11 @@ class PeriodFacts:
             self.add(Fact.ALL)
         if any(state in (PartState.WROTE_ELSEWHERE, PartState.COMMITTED_ITSELF) for state in states.values()):
             self.add(Fact.UNTRUSTED, "a chunk committed writes by itself, so its position may be behind its output")
+
+    def _add_code(self) -> None:
+        """A job that follows another may have sent money, so a mere deployment never makes it start over."""
+        if self._plan.builds and self._plan.builds != self._job.builds and not self._job.after:
+            self.add(Fact.RECODED, messages.CODE_DEPLOYED())
 
     def _add_steps(self) -> None:
         stored, own = self._plan.steps, self._job.planned_steps

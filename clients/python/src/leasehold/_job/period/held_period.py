@@ -40,7 +40,6 @@ class HeldPeriod:
     def label(self) -> str:
         return self.job.run_of(self.period.name)
 
-
     def chunk_in(self, opened: OpenTransaction) -> Chunk:
         """Returns the argument for a function that concerns the whole period, such as `check` or `discard`."""
         return Chunk(self.parts[0], None, opened.connection, self.period)

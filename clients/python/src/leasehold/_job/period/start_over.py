@@ -69,7 +69,8 @@ class StartOverTransaction:
         held, job = self._held, self._held.job
         protection = TableProtectionCheck(job, held.record.note)
         is_blind = not job.is_release and protection.is_discard_blind(opened.driver, scope.targets)
-        plan = job.declare_in(Plan(started_over_blind=is_blind, reversed_rows=reversed_rows), held.period)
+        plan = Plan(builds=job.builds, started_over_blind=is_blind, reversed_rows=reversed_rows)
+        plan = job.declare_in(plan, held.period)
         held.store.reset(opened.driver, held.digests.to_text(), plan, held.record.part_rows)
         undiscarded = protection.find_undiscarded(opened.driver)
         if undiscarded and job.output:

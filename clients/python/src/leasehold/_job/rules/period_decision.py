@@ -15,6 +15,7 @@ class Fact(Enum):
     UNTRUSTED = auto()  # A part's position may be behind its output.
     NEWER = auto()  # This code has a higher version than the record.
     OLDER = auto()  # This code has a lower version than the record.
+    RECODED = auto()  # Other code of the same version has written output, and the job follows no other.
     STEPS = auto()  # This code has other steps or parts than the record.
     CHANGED = auto()  # The basis differs from the recorded one.
     REOPENED = auto()  # An operator has retried the period after a cancel or a failed check.
@@ -53,6 +54,7 @@ class Cause(Enum):
     VERSION = Fact.NEWER
     STEPS = Fact.STEPS
     BASIS = Fact.CHANGED
+    CODE = Fact.RECODED
     UNSEEN = Fact.UNSEEN
     KEPT = Fact.KEPT
     CHECK = Fact.REFUTED
@@ -114,8 +116,13 @@ def _objection_to_output(facts: Container[Fact]) -> Cause | None:
     if Fact.STEPS in facts:
         return Cause.STEPS
     # Output that was computed from one basis throughout may finish after a change, unless an operator has reopened it.
-    if Fact.CHANGED in facts and (Fact.ALL not in facts or Fact.REOPENED in facts):
+    if Fact.ALL in facts and Fact.REOPENED not in facts:
+        return None
+    if Fact.CHANGED in facts:
         return Cause.BASIS
+    # Most deployments keep the formula. So a period that cannot start over goes on, and finishes with a doubt.
+    if Fact.RECODED in facts and _start_over_or_block(facts, Cause.CODE).action is Action.START_OVER:
+        return Cause.CODE
     return None
 
 

@@ -1,23 +1,19 @@
 """Why a sealed list cannot be sent, from its rows. tests/clients/rules/seals.txt has the rules."""
 
 import re
+from collections.abc import Iterable
 
 from ... import _messages as messages
 from ..output.entries import Name, Sql, expression_of, joined
+from ..output.table_usage import bare_names
 from ..result import TOTALS_MAX
 from .amount_formula import AmountFormula, Term
+from .minor_units import CURRENCIES, DECIMALS, WORDS
 from .sealed_rows import SealedRows
 
 # The tables of transfers have no room for a longer payee or amount.
 PAYEE_BYTES = 200
 AMOUNT_CHARACTERS = 50
-# These are the codes of ISO 4217. Those in WORDS are also words, names or countries, so they alone prove no currency.
-CURRENCIES = """AED AFN ANG AOA ARS AUD AWG AZN BAM BBD BDT BGN BHD BIF BMD BND BRL BSD BTN BWP BYN BZD CAD CDF CHF CLP
-    CNY CRC CVE CZK DJF DKK DOP DZD EGP ERN ETB EUR FJD FKP GBP GHS GIP GMD GNF GTQ GYD HKD HNL HTG HUF IDR ILS INR IQD
-    IRR ISK JMD JOD JPY KES KGS KHR KMF KPW KRW KWD KYD KZT LAK LBP LKR LRD LSL LYD MDL MGA MMK MNT MRU MUR MVR MWK MXN
-    MYR MZN NAD NGN NIO NOK NPR NZD OMR PAB PGK PKR PLN PYG QAR RSD RWF SAR SBD SCR SDG SEK SGD SHP SRD SSP STN SYP SZL
-    THB TJS TMT TND TTD TWD TZS UAH UGX USD UYU UZS VES VND VUV WST XAF XCD XCG XOF XPF YER ZAR ZMW ZWG""".split()
-WORDS = "ALL AMD BOB COP CUP GEL MAD MKD MOP PEN PHP RON RUB SLE SOS SVC TOP TRY".split()
 _CURRENCY_COLUMN = re.compile(r"(.*_)?(currency|ccy)_?(code|cd|id)?|(.*_)?curr_(code|cd)|통화(코드)?")
 _CURRENCY = re.compile(r"[A-Za-z0-9_]{1,12}")
 _AMOUNT = re.compile(r"-?[0-9]{1,30}(\.[0-9]+)?")
@@ -50,6 +46,40 @@ def find_fault(sealed: SealedRows) -> str | None:
         or _find_ambiguous_column(sealed, formula, used_columns)
         or _find_mixed_currencies(sealed, formula)
     )
+
+
+def find_unpayable(sealed: SealedRows, exempt: Iterable[str]) -> str | None:
+    """Describes an amount that no bank can pay as it is meant. A list without another fault is checked when it is made.
+
+    `exempt` is the job's option. It names a currency's column if the amounts are converted already.
+    """
+    if sealed.currency:
+        return _find_fraction(sealed, sealed.currency)
+    if not sealed.is_aggregate:
+        return None
+    dealt_with = AmountFormula(sealed.columns.amount).names | bare_names(exempt)
+    for name in sealed.read_column_names():
+        if _CURRENCY_COLUMN.fullmatch(name.lower()) and name.lower() not in dealt_with:
+            if difference := _find_difference(sealed, ["upper(trim(", *sealed.as_text(Name([f'"{name}"'])), "))"]):
+                payee, lowest, highest = difference
+                column = f"{sealed.columns.table}.{name.lower()}"
+                return messages.CURRENCY_UNSEALED(_excerpt(lowest), _excerpt(highest), payee, column)
+    return None
+
+
+def _find_fraction(sealed: SealedRows, currency: str | Name) -> str | None:
+    digits = sealed.without_final_zeros("sealed_amount")
+    codes = sealed.execute(["SELECT DISTINCT upper(", *sealed.as_text(currency), ")", *sealed.from_rows])
+    conditions = [
+        f"upper(sealed_payee) LIKE '%/{code}' AND {digits} LIKE '%.{'_' * (DECIMALS[code] + 1)}%'"
+        for (code,) in codes
+        if code in DECIMALS
+    ]
+    if not conditions:
+        return None
+    where = f" WHERE {' OR '.join(conditions)} LIMIT 1"
+    found = sealed.execute(["SELECT sealed_amount, sealed_payee FROM (", *sealed.listing, ") sealed", where])
+    return messages.AMOUNT_FRACTION(found[0][0], found[0][1]) if found else None
 
 
 def fault_of_payment(payee: str | None, amount: str | None, times_listed: int = 1) -> str | None:

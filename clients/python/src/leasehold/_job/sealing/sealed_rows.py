@@ -133,6 +133,9 @@ class SealedRows:
             return [*text, ' COLLATE "C"']
         return [*text, " || ''"]
 
+    def without_final_zeros(self, text: str) -> str:
+        return f"TRIM(TRAILING '0' FROM {text})" if self._dialect else f"rtrim({text}, '0')"
+
     # ---- the table's columns ----
 
     def read_column_names(self) -> list[str]:

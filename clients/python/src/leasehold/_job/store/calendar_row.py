@@ -9,6 +9,9 @@ from ..transactions import Transactions
 from .job_row import PERIOD, PeriodState
 from .job_store import JobStore
 
+REMOVED = "removed"
+"""The script that removes Leasehold from an application adds a row with this part beside each calendar's."""
+
 
 class CalendarNote(NamedTuple):
     """The row's JSON. The fields have the names of its members, and times are in seconds since 1970."""
@@ -26,6 +29,16 @@ class CalendarNote(NamedTuple):
     reported_at: int = 0
     compare_at: int = 0
     """The job does not search for late changes before this time."""
+    turn: int = 0
+    """The number of the older period that the last search has compared."""
+    began_at: int = 0
+    """When the job last set out to finish its first period."""
+    holds: bool = False
+    """Whether a late change holds a period's release."""
+    asked: str = ""
+    """What a release in another process wants the job to compare: a period's name, a space and its first fence."""
+    answered: str = ""
+    """The last such request that the job has carried out."""
 
     @classmethod
     def parse(cls, text: str | None) -> "CalendarNote":
@@ -40,6 +53,7 @@ class CalendarRow:
         rows = self._store.read_or_create(transactions)
         self.is_table_new = rows is None
         self._row = (rows or {}).get(PERIOD)
+        self.was_removed = REMOVED in (rows or {})
 
     @property
     def exists(self) -> bool:
@@ -54,6 +68,10 @@ class CalendarRow:
         text = json.dumps(parse_object(self._text) | fields(**members))
         self._store.replace(self._transactions, self._row, PeriodState.CALENDAR, text)
         self._row = self._store.read(self._transactions).get(PERIOD)
+
+    def forget_removal(self) -> None:
+        with self._transactions.on_driver() as driver:
+            self._store.delete(driver, REMOVED)
 
     @property
     def _text(self) -> str | None:

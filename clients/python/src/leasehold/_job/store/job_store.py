@@ -113,7 +113,7 @@ class JobStore:
         plan = dataclasses.replace(plan, first_fence=self._fence)
         self.update_period(driver, PeriodState.WORKING, plan, basis=basis, fences=str(self._fence))
         for part in parts:
-            self._delete(driver, part)
+            self.delete(driver, part)
 
     # ---- an attempt's writes to the parts ----
 
@@ -128,7 +128,7 @@ class JobStore:
 
     def advance(self, driver: Any, part: str, last: JobRow, following: JobRow) -> None:
         """Records a chunk. Raises unless the part's row is still `last`, as it was when the chunk began."""
-        if not self._delete(driver, self._marker_of(part, last)):
+        if not self.delete(driver, self._marker_of(part, last)):
             raise NotCommitted(messages.CHUNK_AFTER_ROLLBACK(self._run))
         values = {"state": following.state.value, "last_position": following.position, "basis": following.basis}
         self._update(driver, part, values, f" AND commits = {last.commits}")
@@ -188,7 +188,7 @@ class JobStore:
         insert = f"INSERT INTO {self._table} (run, part, fence, commits, state) VALUES (%s, %s, %s, %s, %s)"
         sql.change(driver, insert, self._key, part, self._fence, commits, state.value)
 
-    def _delete(self, driver: Any, part: str) -> int:
+    def delete(self, driver: Any, part: str) -> int:
         return sql.change(driver, f"DELETE FROM {self._table} WHERE run = %s AND part = %s", self._key, part)
 
     def _update(self, driver: Any, part: str, values: dict[str, Any], condition: str = "") -> None:

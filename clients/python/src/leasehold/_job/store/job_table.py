@@ -60,10 +60,9 @@ def has_attempts(transactions: Transactions, job: str) -> bool:
         return bool(sql.texts(driver, query, pattern_of(job)))
 
 
-def read_calendars(transactions: Transactions) -> dict[str, str | None]:
+def read_calendars(driver: Any) -> dict[str, str | None]:
     """Returns the JSON of each job that has a calendar's row."""
-    with transactions.on_driver() as driver:
-        rows = sql.texts(driver, f"SELECT run, last_position FROM {name()} WHERE part = '' AND state = 'calendar'")
+    rows = sql.texts(driver, f"SELECT run, last_position FROM {name()} WHERE part = '' AND state = 'calendar'")
     prefix = key_of("")
     return {run.removeprefix(prefix): text for run, text in rows if run.startswith(prefix)}
 

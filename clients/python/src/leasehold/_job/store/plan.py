@@ -64,6 +64,8 @@ class Plan:
 
     # These record what has happened while the period was worked on.
 
+    builds: list[str] = field(default_factory=list)
+    """The digest of each code that has written the present output. Release 0.9.0 recorded none."""
     is_outdated: bool = False
     """Whether the period must start over only because its basis has changed. An operator may accept that instead."""
     accepted_changes: list[dict[str, str]] = field(default_factory=list)
@@ -100,7 +102,7 @@ class Plan:
     output_use: OutputUse | None = None
     """How a sealed period has read the tables that its job writes, in which earlier periods may have left amounts."""
     older_version: str | None = None
-    """The report that a higher version has settled the period before this one."""
+    """The warning that a higher version has settled the period before, as release 0.9.0 stored it."""
 
     # Calls after the finish write this.
     late: LateNote | None = None
@@ -177,6 +179,7 @@ _KEYS = {
     "end": "end",
     "zone": "zone",
     "first_fence": "since",
+    "builds": "builds",
     "is_outdated": "outdated",
     "accepted_changes": "accepted",
     "started_over_blind": "blind",

@@ -12,11 +12,11 @@ JOB_COLUMNS = (
 )
 
 
-def create_table(transactions: Transactions, table: str, columns: str, needed_by: str) -> bool:
-    """Returns whether the table was missing. In `columns`, {} marks a text that MySQL must make a mediumtext."""
+def create_table(transactions: Transactions, table: str, columns: str, needed_by: str) -> None:
+    """Creates the table unless it exists. In `columns`, {} marks a text that MySQL must make a mediumtext."""
     try:
         _probe(transactions, table)
-        return False
+        return
     except Exception as error:
         if not is_missing(error):
             raise
@@ -35,7 +35,6 @@ def create_table(transactions: Transactions, table: str, columns: str, needed_by
             f"{needed_by} cannot use the table {table}: {cause or sql.message_of(error)}. Run 'leasectl apply', or "
             f"create the table and grant SELECT, INSERT, UPDATE and DELETE on it: {statement}"
         ) from error
-    return True
 
 
 def is_missing(error: Exception) -> bool:

@@ -31,7 +31,6 @@ class Royalties {
             zone = "Asia/Seoul",
             columnZone = "UTC",
             delay = "10m",
-            version = 1,
             reads = "seller/*",
             watch = """
                     SELECT seller_id, SUM(amount) FROM sale

@@ -18,8 +18,10 @@ public final class JobCalendar {
     final Integer catchUp;
     /** Null unless it was declared. */
     final ZoneId columnZone;
+    final int lookBack;
 
-    private JobCalendar(Calendar periods, Duration lateAfter, Integer catchUp, ZoneId columnZone) {
+    private JobCalendar(Calendar periods, Duration lateAfter, Integer catchUp, ZoneId columnZone, int lookBack) {
+        this.lookBack = lookBack;
         this.columnZone = columnZone;
         this.periods = periods;
         this.lateAfter = lateAfter;
@@ -34,11 +36,11 @@ public final class JobCalendar {
      */
     public static JobCalendar of(Every every, String first, String zone) {
         return new JobCalendar(new Calendar(Calendar.Unit.valueOf(every.name()), first, zone, Duration.ZERO),
-                LATE_AFTER, null, null);
+                LATE_AFTER, null, null, Integer.MAX_VALUE);
     }
 
     static JobCalendar of(CalendarCall.Terms terms) {
-        return new JobCalendar(terms.calendar(), terms.lateAfter(), terms.catchUp(), null);
+        return new JobCalendar(terms.calendar(), terms.lateAfter(), terms.catchUp(), null, Integer.MAX_VALUE);
     }
 
     /** For framework integrations. */
@@ -49,18 +51,18 @@ public final class JobCalendar {
     /** How long after its end a period is due. The default is none. */
     public JobCalendar delay(Duration delay) {
         return new JobCalendar(new Calendar(periods.unit, periods.first, periods.zone.getId(), delay), lateAfter,
-                catchUp, columnZone);
+                catchUp, columnZone, lookBack);
     }
 
     /** How long a period may be due before {@code leasectl stuck} lists it. The default is 12 hours. */
     public JobCalendar lateAfter(Duration patience) {
-        return new JobCalendar(periods, Calendar.checkDuration("lateAfter", patience), catchUp, columnZone);
+        return new JobCalendar(periods, Calendar.checkDuration("lateAfter", patience), catchUp, columnZone, lookBack);
     }
 
     /** How many periods may be owed at the job's first call. The default is 7 days, 4 weeks or 3 months. */
     public JobCalendar catchUp(int count) {
         return new JobCalendar(periods, lateAfter, (int) Wire.checkRange("catchUp", count, 0, Integer.MAX_VALUE),
-                columnZone);
+                columnZone, lookBack);
     }
 
     /**
@@ -68,7 +70,13 @@ public final class JobCalendar {
      * zone, so that {@code toLocalDateTime()} is the column's value, and a watched query gets the same.
      */
     public JobCalendar columnZone(String zone) {
-        return new JobCalendar(periods, lateAfter, catchUp, Calendar.zoneOf(zone));
+        return new JobCalendar(periods, lateAfter, catchUp, Calendar.zoneOf(zone), lookBack);
+    }
+
+    /** How many periods are searched for late changes: by default all, and at least 7 days, 4 weeks or 3 months. */
+    public JobCalendar lookBack(int count) {
+        return new JobCalendar(periods, lateAfter, catchUp, columnZone,
+                (int) Wire.checkRange("lookBack", count, 0, Integer.MAX_VALUE));
     }
 
     /** Throws if the first period is more than 366 days away. Each call of the job checks that. */

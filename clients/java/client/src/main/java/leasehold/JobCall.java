@@ -41,6 +41,7 @@ import leasehold.internal.job.period.PeriodCall;
 import leasehold.internal.job.period.RunStarter;
 import leasehold.internal.job.seal.SealColumns;
 import leasehold.internal.job.spec.BasisSpec;
+import leasehold.internal.job.spec.CodeDigest;
 import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.link.AbandonedException;
@@ -199,7 +200,7 @@ public final class JobCall {
         return this;
     }
 
-    /** Raise it with each change of the formula: a half-done period of a lower version starts over. 0 is none. */
+    /** A half-settled period of a lower version starts over, and a host with a lower one leaves it alone. 0 is none. */
     public JobCall version(int number) {
         version = (int) Wire.checkRange("version", number, 0, Integer.MAX_VALUE);
         return this;
@@ -323,7 +324,7 @@ public final class JobCall {
         Outbox outbox = client.outbox(to);
         Reporter aboutSealedJob = (name, data) -> send(after + "/" + name, data);
         var approval = new ReleaseApproval(Objects.requireNonNull(approved), aboutSealedJob,
-                name -> compareInput(sealedJob, name, aboutSealedJob));
+                () -> findLateChangeCheck(sealedJob, aboutSealedJob));
         var release = new Release(releaseJob, sealedJob, outbox, to, client.backend.transferTables(), approval);
         return execute(release::work, release);
     }
@@ -348,18 +349,14 @@ public final class JobCall {
         return new SealedPeriods(store, client.backend.releasedTables());
     }
 
-    /** Repeats the watched queries of the job that this release follows, if a change would hold the period. */
-    private void compareInput(JobStore sealedJob, String periodName, Reporter reporter) {
+    /** Returns null unless this process knows the job that this release follows, and a change would hold a period. */
+    private LateChangeCheck findLateChangeCheck(JobStore sealedJob, Reporter reporter) {
         JobCall earlier = client.holdingJobs.get(sealedJob.run());
         Application.Job declared = client.application.findJob(kind, after);
         if (earlier == null && declared != null && declared.holdingCall() != null) {
             earlier = declared.holdingCall().get();
         }
-        Long number = earlier == null ? null : earlier.calendar.periods.numberOf(periodName);
-        if (number != null && number >= 0) {
-            new LateChangeCheck(sealedJob, earlier.after, earlier.watches(), reporter)
-                    .compare(List.of(earlier.calendar.periods.period(number)));
-        }
+        return earlier == null ? null : new LateChangeCheck(sealedJob, earlier.after, earlier.watches(), reporter);
     }
 
     private JobStore storeOfResult() {
@@ -387,7 +384,7 @@ public final class JobCall {
         }
         JobStore store = storeOf(client, framework, source, Objects.toString(knownKind, kind), job);
         try {
-            var request = new InheritedCalendar.Request(knownKind, job, after, first);
+            var request = new InheritedCalendar.Request(knownKind, job, after, first, client.backend.now(client.clock));
             var inherited = InheritedCalendar.find(store, request, knownTerms);
             var call = new JobCall(client, job, null, JobCalendar.of(inherited.terms()));
             call.kind(inherited.kind()).database(source).application(framework).after(after);
@@ -431,6 +428,7 @@ public final class JobCall {
         }
         JobStore store = storeOf(client, application, database, kind, job);
         EarlyFailureReporter failures = failureReporter(store, calendar == null ? period : calendar.periods.first);
+        List<String> builds = release == null ? List.of(CodeDigest.ofApplication()) : List.of();
         var nameCheck = new NameCheck(store, kind, job, after, this::send);
         Consumer<String> beforeSend = name -> {
             failures.endPreparation();
@@ -441,7 +439,7 @@ public final class JobCall {
             return report(name, data);
         };
         CalendarCall.Settler<E> settler = (span, reporter) -> {
-            JobSpec spec = specOf(span, release);
+            JobSpec spec = specOf(span, builds, release);
             RunStarter starter = new Starter(span, beforeSend);
             var call = new PeriodCall(store.ofPeriod(span.name()), spec, reporter, client.stopping, starter);
             return call.execute(work -> code.handle(new JobPeriod(work)));
@@ -485,7 +483,7 @@ public final class JobCall {
     }
 
     /** Turns the options into what the engine reads for one period. */
-    private JobSpec specOf(PeriodSpan span, Release release) {
+    private JobSpec specOf(PeriodSpan span, List<String> builds, Release release) {
         PeriodSpan inColumnZone = span.in(columnZone());
         Duration delay = calendar == null ? Duration.ZERO : calendar.periods.delay;
         BooleanSupplier isReady = ready == null ? null : () -> ready.test(periodOf(span));
@@ -497,7 +495,7 @@ public final class JobCall {
         SealColumns sealColumns = sealed == null ? null : SealColumns.of(output, sealed, currency);
         var result = new JobSpec.Result(new Output(output, kept, inColumnZone), allowsEmpty, sealColumns);
 
-        return new JobSpec(kind, version, schedule, basis, result, release);
+        return new JobSpec(kind, version, builds, schedule, basis, result, release);
     }
 
     private final class Starter implements RunStarter {
@@ -547,7 +545,8 @@ public final class JobCall {
     }
 
     private LateChangeCheck.Watches watches() {
-        return new LateChangeCheck.Watches(source(), this::queriesOf, calendar.periods, holdsOnChange());
+        return new LateChangeCheck.Watches(source(), this::queriesOf, calendar.periods, holdsOnChange(),
+                calendar.lookBack);
     }
 
     private boolean holdsOnChange() {

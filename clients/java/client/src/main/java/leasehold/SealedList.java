@@ -9,7 +9,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import leasehold.annotation.Nullable;
-import leasehold.internal.money.MinorUnits;
+import leasehold.internal.job.seal.MinorUnits;
 import leasehold.internal.money.Spreadsheet;
 import leasehold.internal.text.Messages;
 

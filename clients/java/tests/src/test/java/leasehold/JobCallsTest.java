@@ -9,7 +9,6 @@ import static leasehold.Refusals.assertFinding;
 import static leasehold.Refusals.assertRefused;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -175,8 +174,6 @@ class JobCallsTest {
     @Test
     void codeThatReturnsEarlyIsNotReady() {
         assertEquals(JobOutcome.NOT_READY, payroll.client.job("pay", JUNE).reads().execute(job -> { }));
-        assertNull(payroll.kit.report(KIND, NAME));
-        assertEquals(JobOutcome.NOT_READY, payroll.job().execute(job -> { }));
         assertContains("returned before the first chunk", payroll.kit.report(KIND, NAME));
     }
 

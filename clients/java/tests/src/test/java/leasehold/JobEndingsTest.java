@@ -13,6 +13,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.math.BigDecimal;
 import java.util.List;
+import leasehold.internal.job.spec.CodeDigest;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -76,10 +77,11 @@ class JobEndingsTest {
         });
         String seal = call.result().orElseThrow().seal();
         assertEquals("""
-                {"future":[1.50],"since":2,"version":2,"output":["payout.period"],"after":"import",\
+                {"future":[1.50],"since":2,"version":2,"builds":["%s"],"output":["payout.period"],"after":"import",\
                 "sealing":{"table":"payout","payee":"payee","amount":"amount","also":["note"],"currency":"currency"},\
                 "sealed":true,"steps":[["main",1]],"seal":"%s","seal_checked":true,"rows":{"payout.period":3},\
-                "totals":{},"watched":{},"output_use":"unknown"}""".formatted(seal), payroll.recorded("last_position"));
+                "totals":{},"watched":{},"output_use":"unknown"}""".formatted(CodeDigest.ofApplication(), seal),
+                payroll.recorded("last_position"));
         assertEquals("2,3", payroll.recorded("fences"));
         assertTrue(payroll.recorded("basis").endsWith(" v2"));
         assertEquals("{\"version\":2,\"rows\":{\"payout.period\":3},\"seal\":\"" + seal + "\"}",

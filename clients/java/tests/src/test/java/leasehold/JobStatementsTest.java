@@ -114,6 +114,13 @@ class JobStatementsTest {
         assertContains(isDoubt ? code : "[]", doubts());
     }
 
+    @Test
+    void aTableThatOnlyAStatementNamesMustBeProtected() {
+        payroll.isServer = true;
+        bare().execute(job -> job.step("pay", () -> jdbc.queryForList("SELECT * FROM advance, (VALUES 1) constant")));
+        assertContains("its chunks read advance, which is neither guarded nor watched", doubts());
+    }
+
     /** H2 has no catalog of guards. */
     @Test
     void aCheckOfTheTablesThatFailsIsADoubt() {

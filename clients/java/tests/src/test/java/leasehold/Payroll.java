@@ -75,6 +75,9 @@ final class Payroll implements AutoCloseable {
     String databaseIdentity;
     Set<String> leftOverPeriods = Set.of();
 
+    /** A test sets this to let a job ask its database what it asks a server. */
+    boolean isServer;
+
     Payroll() {
         String payee = Objects.toString(System.getenv("PAYROLL_PAYEE"), "varchar_ignorecase(40)");
         Stream.concat(TABLES.keySet().stream(),
@@ -274,6 +277,9 @@ final class Payroll implements AutoCloseable {
                         case "beforeCommit" -> chunkEnds.add((ChunkEnd) arguments[0]);
                         case "beforeRead" -> isReadInChunk.put((String) arguments[0], (Boolean) arguments[1]);
                         default -> { }
+                    }
+                    if (method.getName().equals("isInProcess") && isServer) {
+                        return false;
                     }
                     if (method.getName().equals("connect")) {
                         return traffic.observe(backend.connect((String) arguments[0]));

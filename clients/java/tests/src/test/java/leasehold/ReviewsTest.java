@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import leasehold.internal.money.MinorUnits;
+import leasehold.internal.job.seal.MinorUnits;
 import leasehold.internal.money.Review;
 import leasehold.internal.money.Spreadsheet;
 import org.junit.jupiter.api.DynamicTest;

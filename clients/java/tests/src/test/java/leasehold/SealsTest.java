@@ -169,4 +169,13 @@ class SealsTest {
         return rows("seals", 2).stream().filter(row -> row.get(0).equals(kind))
                 .flatMap(row -> words(row.get(1)).stream()).toList();
     }
+
+    @Test
+    void convertedCurrenciesAreAddedUpIfTheirColumnIsExempt() {
+        try (var payroll = new Payroll()) {
+            payroll.earn("ann 1300; ann 1 currency=USD");
+            payroll.job().seal("payee", "SUM(amount)").exempt("payout.currency").execute(payroll::pay);
+            assertEquals(List.of("FINISHED", "ann=1301"), List.of(payroll.release(), payroll.send()));
+        }
+    }
 }

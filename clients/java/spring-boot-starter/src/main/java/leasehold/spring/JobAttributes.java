@@ -38,7 +38,7 @@ final class JobAttributes {
     void checkConstants() {
         try {
             boolean hasTerms = !(job.first() + job.zone() + job.columnZone() + job.delay() + job.lateAfter()).isEmpty()
-                    || job.catchUp() != -1;
+                    || job.catchUp() != -1 || job.lookBack() != Integer.MAX_VALUE;
             if (hasCalendar() ? job.every().length > 1 || !job.period().isEmpty()
                     : job.period().isEmpty() || hasTerms) {
                 throw new IllegalArgumentException("give it either a calendar, with one every, first and zone, or a "
@@ -157,6 +157,7 @@ final class JobAttributes {
         calendar = columnZone.isEmpty() ? calendar : calendar.columnZone(columnZone);
         calendar = job.delay().isEmpty() ? calendar : calendar.delay(attributes.duration(job.delay()));
         calendar = job.lateAfter().isEmpty() ? calendar : calendar.lateAfter(attributes.duration(job.lateAfter()));
+        calendar = calendar.lookBack(job.lookBack());
         return job.catchUp() == -1 ? calendar : calendar.catchUp(job.catchUp());
     }
 

@@ -46,6 +46,9 @@ public @interface LeasedJob {
     /** See {@link leasehold.JobCalendar#catchUp}. -1 stands for the default. */
     int catchUp() default -1;
 
+    /** See {@link leasehold.JobCalendar#lookBack}. */
+    int lookBack() default Integer.MAX_VALUE;
+
     /** The tables that it writes, such as {@code payout.period}. See {@link leasehold.JobCall#output}. */
     String[] output() default {};
 

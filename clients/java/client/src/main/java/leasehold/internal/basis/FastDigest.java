@@ -2,6 +2,7 @@ package leasehold.internal.basis;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.stream.Stream;
 import leasehold.internal.jdbc.Dialect;
 
 /** The fast form of a watched query's digest on PostgreSQL. It finds accidental changes, so a seal must not use it. */
@@ -55,6 +56,11 @@ public final class FastDigest {
     /** The name of the digest's form, which is empty for the form of {@link Digests}. */
     public static String prefixOf(String digest) {
         return digest.startsWith(PREFIX) ? PREFIX : "";
+    }
+
+    /** Whether a job's record has this word for an empty result, on any server. */
+    public static boolean isOfNoRows(String stored) {
+        return Stream.of(PREFIX + "0", "0", "0 " + "0".repeat(64)).map(FastDigest::toStored).anyMatch(stored::equals);
     }
 
     /** The word that a job's record has for a digest of either form. */

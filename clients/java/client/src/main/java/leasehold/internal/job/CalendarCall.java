@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -13,7 +12,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import leasehold.JobOutcome;
 import leasehold.LeaseException;
 import leasehold.internal.basis.Digests;
@@ -22,7 +20,6 @@ import leasehold.internal.job.calendar.PeriodSpan;
 import leasehold.internal.job.checks.Reporter;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
-import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.RowState;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
@@ -55,8 +52,8 @@ public final class CalendarCall implements Reporter {
     /** A sealed job and a following job store their terms, for a release that names no calendar. */
     private final boolean storesTerms;
     private CalendarRow jobRow;
-    /** This call has just compared this period's basis at its completion, so it need not look for late changes. */
-    private String justCompared;
+    private LateChangeSearch search;
+    private boolean holdsOnChange;
     private JsonNode lastAnswer = Wire.object();
 
     /** The store's run is {@code kind/job}. */
@@ -73,13 +70,19 @@ public final class CalendarCall implements Reporter {
     public <E extends Exception> JobOutcome execute(Settler<E> settler, LateChangeCheck.Watches watches,
             Runnable reopenPeriods) throws E {
         calendar.requireNear(clock.get());
-        readJobRow();
+        holdsOnChange = watches.holdsOnChange();
+        search = new LateChangeSearch(new LateChangeCheck(store, terms.after, watches, this), reopenPeriods != null);
+        boolean wasRemoved = readJobRow().containsKey(CalendarRow.REMOVED);
+        search.serveRelease(jobRow);
+        if (wasRemoved) {
+            acceptReturn(reopenPeriods != null);
+        }
         var mark = new SettledMark(store, reopenPeriods == null ? null : terms.after, calendar, clock.get());
         if (mark.holds()) {
             mark.recentPeriods.forEach(name -> recorded.put(name, JobRow.of(0, 0, RowState.Period.FINISHED)));
             storeTerms();
             announceNext();
-            checkLateChanges(watches);
+            checkLateChanges();
             return JobOutcome.ALREADY_FINISHED;
         }
         if (reopenPeriods != null) {
@@ -93,32 +96,35 @@ public final class CalendarCall implements Reporter {
         if (findOwed().isEmpty() && mark.write(recorded)) {
             readJobRow();
         }
-        return settleOwed(settler, watches);
+        return settleOwed(settler);
     }
 
     private void storeTerms() {
         if (storesTerms) {
-            jobRow.storeTerms(terms);
+            jobRow.storeTerms(terms, holdsOnChange);
         }
     }
 
-    private <E extends Exception> JobOutcome settleOwed(Settler<E> settler, LateChangeCheck.Watches watches) throws E {
+    private <E extends Exception> JobOutcome settleOwed(Settler<E> settler) throws E {
         List<PeriodSpan> finishedBefore = findFinished();
+        if (storesTerms && listFinishedNames().isEmpty() && !findOwed().isEmpty()) {
+            jobRow.noteBeginning(clock.get());
+        }
         boolean hasFinishedAny = false;
         for (List<PeriodSpan> owed = findOwed(); !owed.isEmpty(); owed = findOwed()) {
             JobOutcome outcome = settleOldest(owed, settler);
             if (outcome == JobOutcome.NOT_READY) {
-                checkLateChanges(watches);
+                checkLateChanges();
             }
             if (outcome == JobOutcome.FINISHED) {
                 hasFinishedAny = true;
-                compareAfterFinish(owed.get(0), finishedBefore, watches);
+                search.runAfterFinish(owed.get(0), finishedBefore, findFinished());
             } else if (outcome != JobOutcome.ALREADY_FINISHED) {
                 return outcome;
             }
         }
         announceNext();
-        checkLateChanges(watches);
+        checkLateChanges();
         return hasFinishedAny ? JobOutcome.FINISHED : JobOutcome.ALREADY_FINISHED;
     }
 
@@ -135,12 +141,23 @@ public final class CalendarCall implements Reporter {
 
     @Override
     public void noteCompared(String period) {
-        justCompared = period;
+        search.justCompared = period;
     }
 
-    private void readJobRow() {
-        Map<String, JobRow> ownRows = store.readOrCreate();
-        jobRow = new CalendarRow(store, ownRows == null ? null : ownRows.get(JobStore.PERIOD));
+    /** Returns the job's own rows, by part. */
+    private Map<String, JobRow> readJobRow() {
+        Map<String, JobRow> ownRows = Objects.requireNonNullElse(store.readOrCreate(), Map.of());
+        jobRow = new CalendarRow(store, ownRows.get(JobStore.PERIOD));
+        return ownRows;
+    }
+
+    /** Other code may have paid while Leasehold was removed. A new first period says where the job must go on. */
+    private void acceptReturn(boolean isRelease) {
+        recorded.putAll(store.query(connection -> store.table().readStates(connection, prefix())));
+        if (!isRelease && isSettled(calendar.first) && !findOwed().isEmpty()) {
+            throw refusal(nameOldestOwed(), Messages.BACK_AFTER_REMOVAL.reason(nameOldestOwed()));
+        }
+        store.transactUnleased(connection -> store.table().delete(connection, store.run(), CalendarRow.REMOVED));
     }
 
     /** A period that an operator has closed counts as already finished. */
@@ -160,7 +177,7 @@ public final class CalendarCall implements Reporter {
             }
             if (gapOrOverlap != null && outcome == JobOutcome.FINISHED) {
                 Link.LOG.warn("{}{} has finished, but {}", prefix(), name, gapOrOverlap);
-                LateChangeCheck.storeChange(store.ofPeriod(name), Reason.plain(gapOrOverlap));
+                LateChangeCheck.storeChange(store.ofPeriod(name), Reason.plain(gapOrOverlap), holdsOnChange);
                 tryToReport(name, Code.CHANGED, gapOrOverlap);
             }
             return outcome;
@@ -274,38 +291,12 @@ public final class CalendarCall implements Reporter {
         return calendar.due(clock.get()).filter(period -> is(period.name(), RowState.Period.FINISHED)).toList();
     }
 
-    /** Compares what the usual search would miss: the period after a redo, or the one that is no longer recent. */
-    private void compareAfterFinish(PeriodSpan period, List<PeriodSpan> finishedBefore,
-            LateChangeCheck.Watches watches) {
-        List<PeriodSpan> finished = findFinished();
-        int own = finished.indexOf(period);
-        int other = own + 1 < finished.size() ? own + 1 : own - calendar.unit.recent;
-        if (other >= 0 && finishedBefore.contains(finished.get(other))) {
-            new LateChangeCheck(store, terms.after, watches, this).tryToCompare(finished.get(other));
-        }
+    private List<String> listFinishedNames() {
+        return recorded.keySet().stream().filter(name -> is(name, RowState.Period.FINISHED)).toList();
     }
 
-    private void checkLateChanges(LateChangeCheck.Watches watches) {
-        List<PeriodSpan> finished = findFinished();
-        List<PeriodSpan> recent = finished.stream()
-                .skip(Math.max(0, finished.size() - calendar.unit.recent))
-                .filter(period -> !period.name().equals(justCompared))
-                .toList();
-        List<PeriodSpan> periods = Stream.concat(recent.stream(), readBeforeFirst(finished.size())).toList();
-        new LateChangeCheck(store, terms.after, watches, this).run(periods, jobRow, clock.get());
-    }
-
-    /** Returns the periods of an earlier calendar that are still recent, because this one has finished only few. */
-    private Stream<PeriodSpan> readBeforeFirst(int ownCount) {
-        if (ownCount >= calendar.unit.recent) {
-            return Stream.empty();
-        }
-        return recorded.keySet().stream()
-                .filter(name -> is(name, RowState.Period.FINISHED) && Calendar.daysOf(name) != null)
-                .filter(name -> Calendar.daysOf(name).first().isBefore(calendar.firstDay))
-                .sorted(Comparator.comparing(name -> Calendar.daysOf(name).first(), Comparator.reverseOrder()))
-                .limit(calendar.unit.recent - ownCount)
-                .map(name -> Plan.of(store.ofPeriod(name).readPeriod()).span(name));
+    private void checkLateChanges() {
+        search.run(findFinished(), listFinishedNames(), jobRow, clock.get());
     }
 
     private ObjectNode describeCalendar() {

@@ -3,6 +3,7 @@ package leasehold.internal.job;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -23,7 +24,10 @@ public record InheritedCalendar(String kind, CalendarCall.Terms terms) {
      * @param kind null if any kind will do
      * @param first the period with which the release wants to begin, or null
      */
-    public record Request(String kind, String release, String sealedJob, String first) {}
+    public record Request(String kind, String release, String sealedJob, String first, Instant now) {}
+
+    /** A release that is first called this soon after its job was deployed together with that. */
+    private static final long TOGETHER_S = 86400;
 
     /** The declared terms are the sealed job's, if a framework knows them. If they are null, that job's row tells. */
     public static InheritedCalendar find(JobStore store, Request request, CalendarCall.Terms declared) {
@@ -45,6 +49,9 @@ public record InheritedCalendar(String kind, CalendarCall.Terms terms) {
                         .anyMatch(period -> period.start().isBefore(present.calendar().period(0).start()));
                 return new InheritedCalendar(kind, owesOld ? old : present);
             }
+        }
+        if (request.first == null && releaseRow == null && hasOlderPeriods(store, kind, request, rows)) {
+            throw Messages.RELEASE_ADDED.reason(request.sealedJob, request.release, jobsFirst).toException();
         }
         String first = firstOf(request.first, releaseRow, jobsFirst);
         if (first != null) {
@@ -94,6 +101,15 @@ public record InheritedCalendar(String kind, CalendarCall.Terms terms) {
         Duration lateAfter = Duration.ofMillis(stored.path("late_ms").asLong());
         Integer catchUp = stored.has("catch_up") ? Integer.valueOf(stored.get("catch_up").asInt()) : null;
         return new CalendarCall.Terms(calendar, lateAfter, catchUp, sealedJob);
+    }
+
+    /** Tells whether the job has been finishing periods for so long that other means may have paid them. */
+    private static boolean hasOlderPeriods(JobStore store, String kind, Request request, Map<String, JsonNode> rows) {
+        JsonNode jobRow = rows.get(kind + "/" + request.sealedJob);
+        if (jobRow == null || request.now.getEpochSecond() - jobRow.path("began_at").asLong() < TOGETHER_S) {
+            return false;
+        }
+        return !readUnsent(store, kind, request).isEmpty();
     }
 
     /** Returns the periods that the job has finished, and that the release has neither finished nor closed. */

@@ -29,9 +29,9 @@ import leasehold.internal.text.Reason;
  * @param earlierJob the job that this job follows, or null
  */
 public record LateChangeCheck(JobStore job, String earlierJob, Watches watches, Reporter reporter) {
-    /** The job's watched queries, for any period. */
+    /** The job's watched queries, for any period. The search covers the last {@code lookBack} periods. */
     public record Watches(DataSource database, Function<PeriodSpan, List<Query>> queries, Calendar calendar,
-            boolean holdsOnChange) {
+            boolean holdsOnChange, int lookBack) {
         /**
          * Returns each query's key for the plan. The key is null if the following period has the same query, because
          * such a query reads current rows, which are meant to change.
@@ -46,51 +46,19 @@ public record LateChangeCheck(JobStore job, String earlierJob, Watches watches, 
         }
     }
 
-    /** A comparison that takes longer than this is followed by a pause, which is PAUSE_FACTOR times as long. */
-    private static final long FREE_MS = 100;
-    private static final long PAUSE_FACTOR = 100;
-    /** A pause that seems longer than this was noted by a clock that ran ahead. */
-    private static final long PAUSE_MAX_S = 86400;
-
-    /** A failure is only logged, because the call has done what it owes. */
-    void run(List<PeriodSpan> finished, CalendarRow jobRow, Instant now) {
-        long remainingS = jobRow.nextComparison() - now.getEpochSecond();
-        boolean isPaused = remainingS > 0 && remainingS <= PAUSE_MAX_S;
-        if (finished.isEmpty() || isPaused) {
-            return;
-        }
-        long began = Link.now();
-        try {
-            compare(finished);
-            long tookMs = Link.now() - began;
-            if (tookMs > FREE_MS) {
-                jobRow.postponeComparison(now.getEpochSecond() + Math.min(PAUSE_FACTOR * tookMs / 1000, PAUSE_MAX_S));
-            }
-        } catch (RuntimeException error) {
-            Link.LOG.warn("{} cannot look for late changes to its finished periods: {}", job.run(), error.toString());
-        }
-    }
-
-    /** Compares the period even during a pause. A failure is only logged. */
-    void tryToCompare(PeriodSpan period) {
-        try {
-            compare(List.of(period));
-        } catch (RuntimeException error) {
-            Link.LOG.warn("{} cannot look for late changes: {}", runOf(period), error.toString());
-        }
-    }
-
-    public void compare(List<PeriodSpan> periods) {
+    /** For a period that is no longer recent, neither archiving all of its rows nor a new query is a change. */
+    public void compare(List<PeriodSpan> periods, boolean areRecent) {
         Map<String, JobRow> rows = readRows(periods);
-        periods.forEach(period -> comparePeriod(period, rows));
+        periods.forEach(period -> comparePeriod(period, rows, areRecent));
     }
 
     /** Keeps another finding about a finished period like a late change, so that the approver sees it too. */
-    static void storeChange(JobStore period, Reason change) {
+    static void storeChange(JobStore period, Reason change, boolean holds) {
         JobRow row = period.readPeriod();
         if (row != null && row.is(RowState.Period.FINISHED)) {
             Plan plan = Plan.of(row);
-            String json = plan.withLate(plan.late().withChange(change)).toJson();
+            LateNote late = plan.late().withChange(change);
+            String json = plan.withLate(late.afterComparison(late.formerDigests(), holds)).toJson();
             period.writeUnleased(row, row.next(RowState.Period.FINISHED, json));
         }
     }
@@ -121,7 +89,7 @@ public record LateChangeCheck(JobStore job, String earlierJob, Watches watches, 
         return job.query(connection -> job.table().readPeriods(connection, runs));
     }
 
-    private void comparePeriod(PeriodSpan period, Map<String, JobRow> rows) {
+    private void comparePeriod(PeriodSpan period, Map<String, JobRow> rows, boolean isRecent) {
         JobRow row = rows.get(runOf(period));
         Plan stored = Plan.of(row);
         if ((stored.watchedDigests().isEmpty() && stored.late().isEmpty()) || !row.is(RowState.Period.FINISHED)) {
@@ -129,7 +97,7 @@ public record LateChangeCheck(JobStore job, String earlierJob, Watches watches, 
         }
         // A change is stored before it is reported, so that the approver sees it while Kafka is unavailable too.
         JobStore store = job.ofPeriod(period.name());
-        Plan plan = findChanges(period, row, rows.get(earlierRunOf(period)));
+        Plan plan = findChanges(period, row, rows.get(earlierRunOf(period)), isRecent);
         if (!plan.toJson().equals(stored.toJson())) {
             store.writeUnleased(row, row.next(RowState.Period.FINISHED, plan.toJson()));
         }
@@ -138,10 +106,10 @@ public record LateChangeCheck(JobStore job, String earlierJob, Watches watches, 
         }
     }
 
-    private Plan findChanges(PeriodSpan period, JobRow row, JobRow earlier) {
+    private Plan findChanges(PeriodSpan period, JobRow row, JobRow earlier, boolean isRecent) {
         Plan plan = Plan.of(row);
         LateNote late = noteOf(row);
-        var digests = new WatchedDigests(runOf(period), watches, plan);
+        var digests = new WatchedDigests(runOf(period), watches, plan, isRecent);
         for (Reason change : Arrays.asList(digests.findChange(period), compareEarlierJob(earlier, digests.present))) {
             if (change != null) {
                 Link.LOG.warn("{} has finished, but {}", runOf(period), change);

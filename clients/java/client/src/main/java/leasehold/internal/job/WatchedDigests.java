@@ -30,8 +30,10 @@ final class WatchedDigests {
     /** No query has claimed these stored digests yet. */
     private final Map<String, String> unused;
     private final boolean isFast;
+    private final boolean isRecent;
 
-    WatchedDigests(String run, LateChangeCheck.Watches watches, Plan plan) {
+    WatchedDigests(String run, LateChangeCheck.Watches watches, Plan plan, boolean isRecent) {
+        this.isRecent = isRecent;
         this.run = run;
         this.watches = watches;
         unused = new LinkedHashMap<>(plan.watchedDigests());
@@ -68,7 +70,7 @@ final class WatchedDigests {
             changed.addAll(differing);
             return Messages.LATE_ROWS.reason(tablesOf(changed));
         }
-        return differing.isEmpty() ? null : Messages.QUERY_CHANGED.reason(tablesOf(differing));
+        return differing.isEmpty() || !isRecent ? null : Messages.QUERY_CHANGED.reason(tablesOf(differing));
     }
 
     private String takeDigest(String key) {
@@ -89,7 +91,8 @@ final class WatchedDigests {
             Link.LOG.warn("{}: {}, so only later changes will be reported", run, Messages.OTHER_DIGEST_FORM.of());
             return false;
         }
-        return !digest.equals(stored) && !watch.hasWrappedDigest(stored);
+        boolean isArchived = !isRecent && FastDigest.isOfNoRows(digest);
+        return !isArchived && !digest.equals(stored) && !watch.hasWrappedDigest(stored);
     }
 
     /** Begins to compare the queries of a new deployment. Returns those that replace one with another result. */

@@ -36,6 +36,7 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
         if (new BuiltOn(connection, period).isCorrected()) {
             doubts.add(Messages.REDO_PAYS_CORRECTED.reason());
         }
+        Stream.ofNullable(new PaidBefore(connection, period, plan, tables).find()).forEach(doubts::add);
         return doubts;
     }
 

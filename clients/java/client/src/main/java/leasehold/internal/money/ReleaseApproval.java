@@ -2,9 +2,10 @@ package leasehold.internal.money;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import leasehold.PeriodResult;
+import leasehold.internal.job.CalendarRow;
 import leasehold.internal.job.LateChangeCheck;
 import leasehold.internal.job.checks.Reporter;
 import leasehold.internal.job.seal.SealedRows;
@@ -19,9 +20,10 @@ import leasehold.internal.text.Reason;
  * must approve its result.
  *
  * @param reporter reports on the periods of the sealed job, and not on those of the release
- * @param compareInput looks for late changes of the period with that name, if they would hold it
+ * @param inputCheck gives the sealed job's check for late changes, or null if this process does not have it
  */
-public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporter, Consumer<String> compareInput) {
+public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporter,
+        Supplier<LateChangeCheck> inputCheck) {
     /** Returns why the release must wait, or null. */
     String findObstacle(JobStore sealedPeriod) {
         Plan plan = Plan.of(sealedPeriod.readPeriod());
@@ -38,18 +40,24 @@ public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporte
         }
         boolean isApproved = approved.test(plan.toResult(period));
         // The comparison comes second, so that it finds each change from before the approval.
-        boolean isHeld = isHeldByChange(sealedPeriod);
-        if (!isApproved) {
-            return explainMissingApproval(sealedPeriod, plan);
-        }
-        return isHeld ? Messages.RELEASE_OUTDATED.of(sealedPeriod.run()) : null;
+        String hold = findHold(sealedPeriod, plan, isApproved);
+        return isApproved ? hold : explainMissingApproval(sealedPeriod, plan);
     }
 
-    private boolean isHeldByChange(JobStore sealedPeriod) {
-        if (LateChangeCheck.reportUnanswered(sealedPeriod, reporter, true).holdsRelease()) {
-            return true;
+    private String findHold(JobStore sealedPeriod, Plan plan, boolean mayAskJob) {
+        if (hasHoldingChange(sealedPeriod)) {
+            return Messages.RELEASE_OUTDATED.of(sealedPeriod.run());
         }
-        compareInput.accept(sealedPeriod.periodName());
+        LateChangeCheck check = inputCheck.get();
+        if (check != null) {
+            check.compare(List.of(plan.span(sealedPeriod.periodName())), true);
+        } else if (mayAskJob && !CalendarRow.hasJobCompared(sealedPeriod, plan)) {
+            return Messages.RELEASE_UNCOMPARED.of(sealedPeriod.run());
+        }
+        return hasHoldingChange(sealedPeriod) ? Messages.RELEASE_OUTDATED.of(sealedPeriod.run()) : null;
+    }
+
+    private boolean hasHoldingChange(JobStore sealedPeriod) {
         return LateChangeCheck.reportUnanswered(sealedPeriod, reporter, true).holdsRelease();
     }
 

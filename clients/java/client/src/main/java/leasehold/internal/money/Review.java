@@ -16,6 +16,7 @@ import java.util.stream.Collectors;
 import leasehold.ReleasePreview;
 import leasehold.SealedList;
 import leasehold.SealedList.Payment;
+import leasehold.internal.job.seal.MinorUnits;
 import leasehold.internal.link.Link;
 import leasehold.internal.text.Messages;
 

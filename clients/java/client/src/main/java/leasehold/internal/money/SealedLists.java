@@ -30,6 +30,7 @@ public final class SealedLists {
         }
         JobStore store = job.ofPeriod(period);
         requireSeal(store.run(), plan);
+        requireNoFault(store.run(), plan.sealFault());
         List<Due> list = new ArrayList<>();
         ReleasePreview preview = job.query(connection -> {
             list.addAll(readCompared(connection, store, plan));

@@ -123,6 +123,11 @@ public final class BatchWork {
         return hasLaunched;
     }
 
+    /** Tells whether this thread runs a step. */
+    public boolean isInStep() {
+        return currentStep.get() != null;
+    }
+
     public boolean hasStep(String name) {
         return steps.containsKey(name);
     }

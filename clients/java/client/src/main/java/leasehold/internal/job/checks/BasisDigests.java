@@ -62,6 +62,10 @@ public final class BasisDigests {
         return changed.isEmpty() ? null : String.join(" and ", changed) + " changed";
     }
 
+    public String labelAt(int place) {
+        return sources.get(place).name();
+    }
+
     /** Tells whether the earlier job, if there is one, has not redone its period since the basis was stored. */
     public boolean hasSameEarlierPeriod(String storedBasis) {
         return !spec.hasEarlierJob() || digestsIn(storedBasis).contains(earlierJobDigest);

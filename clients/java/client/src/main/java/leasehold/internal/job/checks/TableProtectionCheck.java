@@ -35,9 +35,16 @@ public record TableProtectionCheck(JobStore store, JobSpec spec) {
             UNION SELECT table_name, referenced_table_name FROM information_schema.key_column_usage
              WHERE table_schema = DATABASE() AND referenced_table_name IS NOT NULL""";
 
-    /** Returns the tables that the chunks have read, but not written, and in which an edit would go unnoticed. */
-    Set<String> findUnprotected(TableUsage usage) {
+    /**
+     * Returns the tables that the chunks have read, but not written, and in which an edit would go unnoticed.
+     *
+     * @param namedReads from the text of the chunks' queries, which shows what the locks leave in doubt or hide
+     */
+    Set<String> findUnprotected(TableUsage usage, Set<String> namedReads) {
         Set<String> suspects = withoutDeclared(usage.reads());
+        if (!store.hooks().isInProcess()) {
+            withoutDeclared(namedReads).stream().filter(TableUsage::isApplicationTable).forEach(suspects::add);
+        }
         suspects.removeAll(usage.writes());
         if (!suspects.isEmpty()) {
             suspects.removeAll(spec.basis().watchedTables());
@@ -51,7 +58,12 @@ public record TableProtectionCheck(JobStore store, JobSpec spec) {
             guarded.transactUnleased(connection -> removeProtected(suspects, connection));
         }
         if (!suspects.isEmpty()) {
-            store.transactUnleased(connection -> removeSeeminglyRead(suspects, connection, usage.writes()));
+            store.transactUnleased(connection -> {
+                Set<String> certain = new TreeSet<>(usage.reads());
+                removeSeeminglyRead(certain, connection, usage.writes());
+                certain.addAll(findBaseTables(connection, namedReads));
+                suspects.retainAll(certain);
+            });
         }
         return suspects;
     }
@@ -142,6 +154,17 @@ public record TableProtectionCheck(JobStore store, JobSpec spec) {
             TableUsage planned = Objects.requireNonNullElse(TableUsage.find(connection, store.job()), TableUsage.NONE);
             suspects.removeAll(planned.reads());
         }
+    }
+
+    /** Returns the names that are tables of the job's database, and not views, aliases or functions. */
+    private static List<String> findBaseTables(Connection connection, Set<String> names) throws SQLException {
+        String schema = Dialect.of(connection) == Dialect.MYSQL ? "DATABASE()" : "CURRENT_SCHEMA";
+        String query = "SELECT table_name FROM information_schema.tables WHERE table_type = 'BASE TABLE' "
+                + "AND table_schema = " + schema;
+        return Dialect.query(connection, query).stream()
+                .map(row -> TableUsage.bareName(row.get(0)))
+                .filter(names::contains)
+                .toList();
     }
 
     private static void removeSeeminglyRead(Set<String> suspects, Connection connection, Set<String> writes)

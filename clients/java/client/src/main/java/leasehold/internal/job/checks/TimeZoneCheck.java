@@ -32,8 +32,6 @@ public final class TimeZoneCheck {
     private final JobStore watchedDatabase;
     /** The code has passed these bounds in a form that Hibernate or the driver may convert. */
     private final Set<TimeParameter> convertible = ConcurrentHashMap.newKeySet();
-    /** This is set if the code has passed the time that a bound has in UTC, although the calendar has another zone. */
-    private volatile boolean hasBoundInUtc;
 
     TimeZoneCheck(JobStore store, JobSpec spec) {
         this.spec = spec;
@@ -46,9 +44,6 @@ public final class TimeZoneCheck {
 
     /** Notes a time without a zone that the job's code has passed to a statement. */
     void noteTime(TimeParameter time) {
-        if (spec.hasCalendar() && isBoundInUtc(time.spelled())) {
-            hasBoundInUtc = true;
-        }
         if (mayBeConverted(time)) {
             Timestamp copy = (Timestamp) time.stamp().clone();
             convertible.add(new TimeParameter(time.spelled(), copy, time.hasCalendar(), null));
@@ -56,8 +51,8 @@ public final class TimeZoneCheck {
     }
 
     /**
-     * Describes a watched query whose rows depend on the driver's zone. Returns null if there is none, or if the host,
-     * the driver and the job's code all keep to the calendar's zone.
+     * Describes a watched query whose rows depend on the driver's zone. Returns null if there is none, or if the
+     * calendar, the host and the driver all use UTC.
      */
     Reason findAmbiguousQuery() {
         if (!spec.hasCalendar()) {
@@ -92,17 +87,13 @@ public final class TimeZoneCheck {
     }
 
     private boolean isAmbiguous(Query query, Connection connection) throws SQLException {
-        boolean isHostInZone = bounds().allMatch(
-                bound -> bound.withZoneSameInstant(ZoneId.systemDefault()).getOffset().equals(bound.getOffset()));
-        if (isHostInZone && !hasBoundInUtc && keepsZone(spec.period().start(), connection)) {
+        boolean isAllUtc = bounds()
+                .flatMap(bound -> Stream.of(bound, bound.withZoneSameInstant(ZoneId.systemDefault())))
+                .allMatch(bound -> bound.getOffset().equals(ZoneOffset.UTC));
+        if (isAllUtc && keepsZone(spec.period().start(), connection)) {
             return false;
         }
         return dependsOnZone(query, connection);
-    }
-
-    private boolean isBoundInUtc(LocalDateTime time) {
-        return bounds().filter(bound -> !bound.getOffset().equals(ZoneOffset.UTC))
-                .anyMatch(bound -> time.toEpochSecond(ZoneOffset.UTC) == bound.toEpochSecond());
     }
 
     /** Tells whether the time is a Timestamp that reads, in the JVM's zone, as a bound does in the column's zone. */

@@ -11,6 +11,7 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import leasehold.LeaseException;
 import leasehold.internal.attempt.TimeParameter;
+import leasehold.internal.jdbc.Sources;
 import leasehold.internal.job.output.TableUsage;
 import leasehold.internal.job.store.HeldPeriod;
 import leasehold.internal.job.store.Plan;
@@ -27,6 +28,8 @@ public final class Warnings {
     private final Reporter reporter;
     private final Map<String, Reason> reportedByCode = new LinkedHashMap<>();
     private final Set<String> updatedApart = ConcurrentHashMap.newKeySet();
+    private final Set<String> namedReads = ConcurrentHashMap.newKeySet();
+    private volatile String lastRead;
     private final ReplicaReadCheck replicaReads = new ReplicaReadCheck();
     private final TimeZoneCheck timeZones;
     private volatile boolean hasCheckFailed;
@@ -71,6 +74,14 @@ public final class Warnings {
         updatedApart.add(table);
     }
 
+    /** Notes the names that a query reads from, where the server's locks may not show them. */
+    public void noteNamedReads(String sql) {
+        if (!sql.equals(lastRead)) {
+            lastRead = sql;
+            namedReads.addAll(Sources.of(sql));
+        }
+    }
+
     /** Notes a query that the code is about to run outside the job's own transactions. */
     public void noteReadOutside(Connection connection, String sql) {
         replicaReads.note(connection, sql);
@@ -103,7 +114,7 @@ public final class Warnings {
         var protection = new TableProtectionCheck(held.store(), held.spec());
         try {
             add(protection.findUpdatedApart(updatedApart, usage));
-            addUnprotected(protection.findUnprotected(usage));
+            addUnprotected(protection.findUnprotected(usage, namedReads));
             add(replicaReads.find(held.store(), held.spec().basis()));
             add(timeZones.findConvertedBound());
             add(timeZones.findAmbiguousQuery());

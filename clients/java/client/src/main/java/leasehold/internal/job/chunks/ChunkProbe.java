@@ -101,7 +101,7 @@ public final class ChunkProbe {
             return;
         }
         for (String entry : part.grownEntries) {
-            String loss = OutputMonitor.findLoss(noteBefore.rows(), Map.of(entry, counts.get(entry)));
+            String loss = Output.findLoss(noteBefore.rows(), Map.of(entry, counts.get(entry)));
             if (loss != null) {
                 throw attempt.onLoss.apply(loss);
             }

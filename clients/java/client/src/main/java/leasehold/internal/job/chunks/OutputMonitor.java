@@ -37,17 +37,6 @@ public final class OutputMonitor {
         serverShowsTables = !isInProcess;
     }
 
-    /** Describes the first entry that has fewer rows than before. Returns null if none has. */
-    public static String findLoss(Map<String, Long> before, Map<String, Long> now) {
-        for (String entry : now.keySet()) {
-            long counted = before.getOrDefault(entry, 0L);
-            if (now.get(entry) < counted) {
-                return "its output " + entry + " has " + now.get(entry) + " rows, where " + counted + " were counted";
-            }
-        }
-        return null;
-    }
-
     /** Begins to follow one loop, or one step of Spring Batch. The row is null if the part has none yet. */
     public synchronized PartMonitor follow(String key, JobRow row) {
         String step = StepCheck.Step.ofKey(key).name().split(":", 2)[0]; // A partition's name follows a colon.

@@ -156,4 +156,15 @@ public record Output(List<String> entries, List<String> kept, PeriodSpan period)
     public static String quoteOf(Dialect dialect) {
         return dialect == Dialect.MYSQL ? "`" : "\"";
     }
+
+    /** Describes the first entry that has fewer rows than before. Returns null if none has. */
+    public static String findLoss(Map<String, Long> before, Map<String, Long> now) {
+        for (String entry : now.keySet()) {
+            long counted = before.getOrDefault(entry, 0L);
+            if (now.get(entry) < counted) {
+                return "its output " + entry + " has " + now.get(entry) + " rows, where " + counted + " were counted";
+            }
+        }
+        return null;
+    }
 }

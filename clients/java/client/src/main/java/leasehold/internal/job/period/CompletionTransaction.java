@@ -6,9 +6,11 @@ import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
 import leasehold.BasisChangedException;
-import leasehold.internal.job.checks.OlderVersionCheck;
+import leasehold.internal.basis.Query;
+import leasehold.internal.job.checks.ContradictionCheck;
 import leasehold.internal.job.checks.PaidMarksCheck;
 import leasehold.internal.job.checks.Readiness;
 import leasehold.internal.job.output.TableUsage;
@@ -81,7 +83,6 @@ final class CompletionTransaction {
         transaction.flush();
         plan = plan.withRowCounts(counts)
                 .withTotals(totals)
-                .withOlderVersion(OlderVersionCheck.find(connection, store, spec))
                 .withDoctorCodes(findDoctorCodes())
                 .withWatchedDigests(work.basis.toCompareLater(record.period.basis()));
         if (spec.hasSeal()) {
@@ -128,6 +129,9 @@ final class CompletionTransaction {
     private Plan seal(Connection connection) throws SQLException {
         var rows = new SealedRows(connection, store.run(), spec.result().sealColumns(), spec.output());
         String fault = SealFaults.find(rows);
+        if (fault == null) {
+            fault = SealFaults.findUnpayable(rows, spec.basis().exemptTables());
+        }
         if (fault != null) {
             Link.LOG.error(Messages.UNSENDABLE.of(work.run() + " cannot be released, because it", fault));
         }
@@ -138,6 +142,7 @@ final class CompletionTransaction {
         List<Reason> doubts = new ArrayList<>(plan.doubts());
         doubts.addAll(plan.inputDoubts());
         doubts.addAll(ofAttempt);
+        doubts.addAll(findContradictions(connection, plan));
         Reason lostMarks = null;
         if (spec.hasSeal()) {
             doubts.addAll(store.hooks().redoCheck().findDoubts(connection, store, plan));
@@ -160,7 +165,7 @@ final class CompletionTransaction {
             Link.LOG.info(Messages.NO_CHECK.of(store.job()));
             codes.add(Messages.NO_CHECK.code());
         }
-        if (record.sumNotes().uncompared() && (spec.basis().onlyWatches() || watchesCurrentRows())) {
+        if (record.sumNotes().uncompared() && (spec.basis().onlyWatches() || !findSharedWatches().isEmpty())) {
             Link.LOG.info(Messages.UNCOMPARED_COMMITS.of(store.job()));
             codes.add(Messages.UNCOMPARED_COMMITS.code());
         }
@@ -170,13 +175,24 @@ final class CompletionTransaction {
         return codes;
     }
 
-    /** Tells whether a watched query is the same for each period, as one of rates is. */
-    private boolean watchesCurrentRows() {
+    private List<Reason> findContradictions(Connection connection, Plan plan) throws SQLException {
+        Map<Integer, String> rateSources = new TreeMap<>(Map.of(0, work.basis.labelAt(0)));
+        findSharedWatches().forEach(number -> rateSources.put(number + 1, work.basis.labelAt(number + 1)));
+        return new ContradictionCheck(connection, store, spec, plan).find(record.period.basis(), rateSources);
+    }
+
+    /** Returns the numbers of the watched queries that are the same for each period, as one of rates is. */
+    private List<Integer> findSharedWatches() {
         if (spec.hasCalendar()) {
-            return spec.basis().watchKeys().get().stream().anyMatch(Objects::isNull);
+            List<String> keys = spec.basis().watchKeys().get();
+            return IntStream.range(0, keys.size()).filter(number -> keys.get(number) == null).boxed().toList();
         }
-        return spec.basis().watches().get().stream()
-                .anyMatch(query -> query.parameters().length == 0 && !BasisSpec.wordsOf(query.sql()).contains("where"));
+        List<Query> queries = spec.basis().watches().get();
+        return IntStream.range(0, queries.size()).filter(number -> isUnfiltered(queries.get(number))).boxed().toList();
+    }
+
+    private static boolean isUnfiltered(Query query) {
+        return query.parameters().length == 0 && !BasisSpec.wordsOf(query.sql()).contains("where");
     }
 
     /**

@@ -1,6 +1,7 @@
 package leasehold.internal.job.period;
 
 import java.util.List;
+import java.util.stream.Stream;
 import leasehold.JobOutcome;
 import leasehold.PeriodResult;
 import leasehold.Run;
@@ -14,6 +15,7 @@ import leasehold.internal.job.rules.PeriodDecision.Cause;
 import leasehold.internal.job.rules.PeriodDecision.Fact;
 import leasehold.internal.job.spec.JobSpec;
 import leasehold.internal.job.store.HeldPeriod;
+import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.PeriodRecord;
 import leasehold.internal.job.store.Plan;
@@ -120,7 +122,8 @@ final class PeriodBeginning {
         Link.LOG.warn("{} goes on, because {} has accepted that {}", run, actor, change);
         var accepted = new PeriodResult.Accepted(actor, change + ", after " + record.describe());
         String fences = record.period.fences();
-        recordAsWorking(record.plan().withAcceptedChange(accepted, spec.version(), fences), fences);
+        Plan plan = record.plan().withAcceptedChange(accepted, spec.version(), fences);
+        recordAsWorking(plan.withBuilds(spec.builds()), fences);
         gatherFacts(earlierJob);
     }
 
@@ -144,9 +147,19 @@ final class PeriodBeginning {
         } else if (decision.is(Action.CONTINUE) && !work.facts.has(Fact.CHANGED)) {
             Link.LOG.info("{} continues after {}", run, record.describe());
             String fences = record.period.fences() + "," + run.fence();
-            recordAsWorking(record.plan().withSpec(spec, fences), fences);
+            recordAsWorking(record.plan().withSpec(spec, fences).withBuilds(listBuilds()), fences);
         }
         return null;
+    }
+
+    /** Returns the builds whose output the period will have if this attempt continues it. */
+    private List<String> listBuilds() {
+        Plan plan = record.plan();
+        boolean hasAllOutput = plan.hasAllSteps() && record.parts.values().stream().allMatch(JobRow::hasEnded);
+        if (hasAllOutput) {
+            return plan.builds();
+        }
+        return Stream.concat(plan.builds().stream(), spec.builds().stream()).distinct().toList();
     }
 
     private void recordAsWorking(Plan plan, String fences) {

@@ -2,12 +2,12 @@ package leasehold.internal.job.period;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import leasehold.JobOutcome;
 import leasehold.Run;
 import leasehold.internal.attempt.RunAttempt;
+import leasehold.internal.job.checks.ContradictionCheck;
 import leasehold.internal.job.checks.Reporter;
 import leasehold.internal.job.rules.PeriodDecision;
 import leasehold.internal.job.rules.PeriodDecision.Fact;
@@ -96,11 +96,14 @@ record PeriodEnding(PeriodCall call, Run run, RunAttempt runAttempt) {
     /** Like a late change, each is listed until an operator has dealt with it. A sealed result lists its own doubts. */
     private static List<Reason> reportsAfterFinish(Plan plan, List<Reason> unreportedDoubts) {
         List<Reason> reports = new ArrayList<>();
-        Stream.of(plan.lostMarks(), plan.olderVersion()).filter(Objects::nonNull).forEach(reports::add);
+        Stream.ofNullable(plan.lostMarks()).forEach(reports::add);
         if (plan.seal() != null) {
             return reports;
         }
         reports.addAll(unreportedDoubts);
+        plan.doubts().stream()
+                .filter(doubt -> doubt.code() != null && ContradictionCheck.CODES.contains(doubt.code()))
+                .forEach(reports::add);
         if (plan.startedOverBlind()) {
             reports.add(Messages.BLIND_START_OVER.reason());
         }

@@ -2,9 +2,10 @@ package leasehold.internal.job.period;
 
 import java.util.EnumMap;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import leasehold.internal.job.chunks.OutputMonitor;
+import leasehold.internal.job.output.Output;
 import leasehold.internal.job.rules.PeriodDecision;
 import leasehold.internal.job.rules.PeriodDecision.Fact;
 import leasehold.internal.job.spec.JobSpec;
@@ -36,6 +37,11 @@ final class PeriodFacts {
             facts.add(Fact.NEWER);
         } else if (version < storedVersion) {
             facts.add(Fact.OLDER);
+        }
+        // A job that follows another may have sent money, so a mere deployment never makes it start over.
+        List<String> builds = record.plan().builds();
+        if (record.hasOutput() && !builds.isEmpty() && !builds.equals(spec.builds()) && !spec.hasEarlierJob()) {
+            facts.add(Fact.RECODED);
         }
         if (spec.canDeleteOutput()) {
             facts.add(Fact.BUILT_IN);
@@ -83,7 +89,7 @@ final class PeriodFacts {
     /** Compares the output's present counts with the expected ones, and with what the parts have noted. */
     void noteCounts(Map<String, Long> expected, Map<String, Long> counts) {
         note(Fact.ROWS, findRows(counts));
-        note(Fact.GONE, OutputMonitor.findLoss(expected, counts));
+        note(Fact.GONE, Output.findLoss(expected, counts));
         facts.remove(Fact.UNSEEN);
         PartNote noted = record.sumNotes();
         boolean isOutputEmpty = !counts.isEmpty() && counts.values().stream().allMatch(count -> count == 0);
@@ -125,6 +131,7 @@ final class PeriodFacts {
             case VERSION -> Messages.VERSION_CHANGED.reason(storedVersion, version);
             case STEPS -> reasons.get(Fact.STEPS);
             case BASIS -> reasons.get(has(Fact.UNREADY) ? Fact.UNREADY : Fact.CHANGED);
+            case CODE -> Messages.CODE_DEPLOYED.reason();
             case UNSEEN -> reasons.get(Fact.UNSEEN);
             case KEPT -> reasons.get(Fact.KEPT);
             case CHECK -> reasons.get(Fact.REFUTED);

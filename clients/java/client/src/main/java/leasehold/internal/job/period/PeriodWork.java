@@ -360,8 +360,8 @@ public final class PeriodWork implements BatchOwner {
     private void noteLostRows(Connection batchConnection) {
         Map<String, Long> expected = monitor.latestCounts;
         Map<String, Long> found = countOutput(batchConnection);
-        if (OutputMonitor.findLoss(expected, found) != null) {
-            facts.note(Fact.GONE, OutputMonitor.findLoss(firstCounts, found));
+        if (Output.findLoss(expected, found) != null) {
+            facts.note(Fact.GONE, Output.findLoss(firstCounts, found));
         }
     }
 
@@ -386,7 +386,7 @@ public final class PeriodWork implements BatchOwner {
         if (!decision.is(Action.START_OVER)) {
             return;
         }
-        boolean isChange = decision.cause() == Cause.BASIS || decision.cause() == Cause.VERSION;
+        boolean isChange = Set.of(Cause.BASIS, Cause.VERSION, Cause.CODE).contains(decision.cause());
         if (isChange && !record.areAllDone() && !hasWorked()) { // The next attempt finds the same without a mark.
             throw halts.raise(Halt.Kind.REPEAT, facts.explain(decision));
         }

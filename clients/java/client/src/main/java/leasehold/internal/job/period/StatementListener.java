@@ -40,6 +40,11 @@ final class StatementListener extends CommitListener {
         Connection ofJob = scope != null ? scope.connection : batch.openConnection();
         boolean isInChunk = connection == ofJob;
         held.store().hooks().beforeRead(sql, isInChunk);
+        // A reader of Spring Batch may have a connection of its own, whose locks the job does not see.
+        boolean isInLoop = scope != null && scope.span != null;
+        if (isInLoop ? isInChunk : batch.isInStep()) {
+            warnings.noteNamedReads(sql);
+        }
         if (!isInChunk) {
             warnings.noteReadOutside(connection, sql);
         }

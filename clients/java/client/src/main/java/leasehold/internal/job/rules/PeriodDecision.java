@@ -8,7 +8,8 @@ public record PeriodDecision(Action action, Cause cause) {
     public enum Action { BEGIN, CONTINUE, START_OVER, FINISH, WAIT, BLOCK, ACCEPT }
 
     public enum Cause {
-        NONE, UNREADY, SUPERSEDED, EMPTY, FOREIGN, MIXED, UNTRUSTED, GONE, VERSION, STEPS, BASIS, UNSEEN, KEPT, CHECK
+        NONE, UNREADY, SUPERSEDED, EMPTY, FOREIGN, MIXED, UNTRUSTED, GONE, VERSION, STEPS, BASIS, CODE, UNSEEN, KEPT,
+        CHECK
     }
 
     /** What an attempt can know. The names are the words of the rule table. */
@@ -29,6 +30,8 @@ public record PeriodDecision(Action action, Cause cause) {
         NEWER,
         /** This code has a lower version than the record. */
         OLDER,
+        /** Other code of the same version has written output, and the job follows no other. */
+        RECODED,
         /** The steps, their order or their numbers of parts differ from the record's. */
         STEPS,
         /** Guarded rows, a watched query or the earlier job's period have changed. */
@@ -140,8 +143,15 @@ public record PeriodDecision(Action action, Cause cause) {
             return Cause.STEPS;
         }
         // A change after the last chunks does no harm, unless an operator has reopened the period to pick it up.
-        boolean isChangeHarmless = facts.contains(Fact.ALL) && !isReopened;
-        return facts.contains(Fact.CHANGED) && !isChangeHarmless ? Cause.BASIS : Cause.NONE;
+        if (facts.contains(Fact.ALL) && !isReopened) {
+            return Cause.NONE;
+        }
+        if (facts.contains(Fact.CHANGED)) {
+            return Cause.BASIS;
+        }
+        // Most deployments keep the formula. So a period that cannot start over goes on, and finishes with a doubt.
+        boolean canStartOver = startOverOrBlock(facts, Cause.CODE).is(Action.START_OVER);
+        return facts.contains(Fact.RECODED) && canStartOver ? Cause.CODE : Cause.NONE;
     }
 
     /** Tells whether the output is whole, and its positions say how far it has come. */

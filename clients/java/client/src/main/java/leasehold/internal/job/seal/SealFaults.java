@@ -8,6 +8,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -65,6 +66,53 @@ public final class SealFaults {
             fault = OutputEntry.isColumn(sealed.amount) ? faults.findInList() : faults.findInFormula();
         }
         return fault;
+    }
+
+    /**
+     * Finds an amount that no bank can pay as it is meant. A list without another fault is checked when it is made.
+     *
+     * @param exempt the job's option, which names a currency's column if the amounts are converted already
+     */
+    public static String findUnpayable(SealedRows sealed, Set<String> exempt) throws SQLException {
+        var faults = new SealFaults(sealed);
+        if (sealed.currency != null) {
+            return faults.findFraction();
+        }
+        return sealed.isAggregate() ? faults.findUnsealedCurrency(exempt) : null;
+    }
+
+    private String findUnsealedCurrency(Set<String> exempt) throws SQLException {
+        for (String column : sealed.readColumnNames()) {
+            String name = column.toLowerCase(Locale.ROOT);
+            if (!name.matches(CURRENCY_COLUMN) || exempt.contains(name) || formula.names().contains(name)) {
+                continue;
+            }
+            String text = sealed.text(sealed.expressionOf('"' + column + '"'));
+            Difference found = findDifference("upper(trim(" + text + "))");
+            if (found != null) {
+                return Messages.CURRENCY_UNSEALED.of(quote(found.lowest), quote(found.highest), found.payee,
+                        sealed.table + "." + name);
+            }
+        }
+        return null;
+    }
+
+    private String findFraction() throws SQLException {
+        var hasFraction = new StringJoiner(" OR ");
+        String currencies = "SELECT DISTINCT upper(" + sealed.text(sealed.currency) + ")" + FROM_ROWS;
+        for (List<String> row : sealed.select(currencies)) {
+            Integer decimals = MinorUnits.DECIMALS.get(row.get(0));
+            if (decimals != null) {
+                hasFraction.add("upper(sealed_payee) LIKE '%/" + row.get(0) + "' AND "
+                        + "TRIM(TRAILING '0' FROM sealed_amount) LIKE '%." + "_".repeat(decimals + 1) + "%'");
+            }
+        }
+        if (hasFraction.length() == 0) {
+            return null;
+        }
+        List<String> row = selectFirst("SELECT sealed_amount, sealed_payee FROM (" + sealed.listing() + ") sealed "
+                + "WHERE " + hasFraction + " LIMIT 1");
+        return row == null ? null : Messages.AMOUNT_FRACTION.of(row.get(0), row.get(1));
     }
 
     /** Checks the text and the amount of a payee who is in the list {@code count} times. */

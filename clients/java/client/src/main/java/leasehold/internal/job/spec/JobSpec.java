@@ -1,6 +1,7 @@
 package leasehold.internal.job.spec;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.function.BooleanSupplier;
 import leasehold.internal.basis.FastDigest;
 import leasehold.internal.job.calendar.PeriodSpan;
@@ -11,9 +12,10 @@ import leasehold.internal.job.seal.SealColumns;
  * What a job declares for one of its periods. The steps are missing, because the code names them as it goes.
  *
  * @param version the version of the job's formula, or 0 if it has none
+ * @param builds what a plan lists if only this code has written the period; it is empty for a release
  * @param release what a release adds to the period, or null for any other job
  */
-public record JobSpec(String kind, int version, Schedule schedule, BasisSpec basis, Result result,
+public record JobSpec(String kind, int version, List<String> builds, Schedule schedule, BasisSpec basis, Result result,
         ReleaseHooks release) {
     /**
      * When the period may be settled.

@@ -133,11 +133,11 @@ public record JobStore(JobHooks hooks, JobTable table, Transactions transactions
         return rows.isEmpty() ? null : rows;
     }
 
-    /** Creates the table unless it exists, and returns whether it was missing. */
-    public boolean createTable(String name, String columns) {
+    /** Creates the table unless it exists. */
+    public void createTable(String name, String columns) {
         try {
             requireTable(name);
-            return false;
+            return;
         } catch (LeaseException error) {
             if (!JobTable.isMissing(error.getCause())) {
                 throw error;
@@ -156,7 +156,6 @@ public record JobStore(JobHooks hooks, JobTable table, Transactions transactions
         }
         try {
             requireTable(name);
-            return true;
         } catch (LeaseException error) {
             Throwable cause = refusal != null ? refusal : error.getCause();
             throw new LeaseException(run + " cannot use the table " + name + ": " + cause.getMessage()

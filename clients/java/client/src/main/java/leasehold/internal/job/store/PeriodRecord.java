@@ -96,7 +96,7 @@ public final class PeriodRecord {
      */
     public JobRow reset(Connection connection, JobSpec spec, String basis, Plan carried) throws SQLException {
         String fences = Long.toString(period.fence());
-        String plan = carried.withSpec(spec, fences).toJson();
+        String plan = carried.withSpec(spec, fences).withBuilds(spec.builds()).toJson();
         JobRow next = store.replace(connection, JobStore.PERIOD, period,
                 period.next(RowState.Period.WORKING, plan).withBasis(basis, fences));
         for (String part : parts.keySet()) {

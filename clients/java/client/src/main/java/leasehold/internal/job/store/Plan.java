@@ -154,6 +154,15 @@ public final class Plan {
         return new Plan(next);
     }
 
+    /** Returns the digest of each code that has written the present output. Release 0.9.0 recorded none. */
+    public List<String> builds() {
+        return StoredJson.textsIn(json.path("builds"));
+    }
+
+    public Plan withBuilds(List<String> builds) {
+        return builds.isEmpty() ? this : with("builds", builds);
+    }
+
     /** Tells whether the period must start over only because its basis has changed, which an operator may accept. */
     public boolean isOutdated() {
         return json.has("outdated");
@@ -303,13 +312,9 @@ public final class Plan {
         return with("output_use", use.name().toLowerCase(Locale.ROOT));
     }
 
-    /** Returns the report that a higher version has settled the period before this one, or null. */
+    /** Returns the warning of release 0.9.0 that a higher version has settled the period before, or null. */
     public Reason olderVersion() {
         return json.has("older_version") ? Reason.parse(json.get("older_version").asText()) : null;
-    }
-
-    public Plan withOlderVersion(Reason report) {
-        return report == null ? this : with("older_version", report.toString());
     }
 
     /** Returns what the calls after the finish have found. */

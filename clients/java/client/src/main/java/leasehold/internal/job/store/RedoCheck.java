@@ -7,6 +7,6 @@ import leasehold.internal.text.Reason;
 
 /** What a sealed job asks about the money that its period has sent already. */
 public interface RedoCheck {
-    /** Returns the doubts about the plan's seal. There are none unless the period has been redone. */
+    /** Returns the doubts about the plan's seal. There are none unless it is redone, or its job is new. */
     List<Reason> findDoubts(Connection connection, JobStore period, Plan plan) throws SQLException;
 }

@@ -1,15 +1,14 @@
-package leasehold.internal.money;
+package leasehold.internal.job.seal;
 
 import java.math.BigDecimal;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
-import leasehold.internal.job.seal.SealFaults;
 
 /** The smallest amount that each currency of ISO 4217 can pay. rules/seals.txt has the rules. */
 public final class MinorUnits {
     /** The number of decimals of each currency. The JDK's own table differs between its versions. */
-    private static final Map<String, Integer> DECIMALS = new HashMap<>();
+    static final Map<String, Integer> DECIMALS = new HashMap<>();
 
     static {
         define(SealFaults.CURRENCIES + " " + SealFaults.AMBIGUOUS_CURRENCIES, 2);

@@ -1,0 +1,76 @@
+"""Which deployments change the digest of a job's code."""
+
+import importlib
+import sys
+
+import pytest
+
+from leasehold._job.code_digest import digest_of
+
+FILES = {
+    "__init__": "",
+    "jobs": """
+import functools
+from shop import tables
+from shop.constants import FEE
+from shop.models import Sale
+calls = 0
+@functools.cache
+def share_of(amount, extra=1):
+    return amount * FEE * tables.RATES["gold"] + extra
+def pay(chunk):
+    from .lazy import rounded
+    return rounded(share_of(Sale(chunk).seller.bonus) + calls)
+def unrelated():
+    return "a page"
+""",
+    "constants": "FEE = 7\nOTHER = 8",
+    "tables": 'RATES = {"gold": 0.7}',
+    "lazy": "def rounded(amount):\n    return round(amount, 2)",
+    "models": """
+class Sale:
+    def __init__(self, seller):
+        self.seller = seller or 3
+class Seller:
+    @property
+    def bonus(self):
+        return 100
+    def __str__(self):
+        return "a seller"
+""",
+}
+
+
+def digest_in(folder, old="", new=""):
+    (folder / "shop").mkdir(parents=True)
+    for name, text in FILES.items():
+        (folder / "shop" / f"{name}.py").write_text(text.replace(old, new))
+    sys.path.insert(0, str(folder))
+    try:
+        return digest_of([importlib.import_module("shop.jobs").pay])
+    finally:
+        sys.path.remove(str(folder))
+        for name in [name for name in sys.modules if name.partition(".")[0] == "shop"]:
+            del sys.modules[name]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "is_other_code"),
+    [
+        ("+ extra", "- extra", True),
+        ("extra=1", "extra=2", True),
+        ("FEE = 7", "FEE = 6", True),
+        ("0.7", "0.6", True),
+        ("amount, 2)", "amount, 0)", True),
+        ("return 100", "return 200", True),
+        ("or 3", "or 4", True),
+        ("calls = 0", "\n\n# This moves each line.\ncalls = 5", False),
+        ("OTHER = 8", "OTHER = 9", False),
+        ("a page", "another page", False),
+        ("a seller", "a vendor", False),
+        ("import functools", "import functools, shop.lazy", False),
+    ],
+)
+def test_deployment(tmp_path, old, new, is_other_code):
+    assert any(old in text for text in FILES.values())
+    assert (digest_in(tmp_path / "before") != digest_in(tmp_path / "after", old, new)) == is_other_code
