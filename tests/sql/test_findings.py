@@ -184,7 +184,7 @@ def test_deleter__is_noted_only_for_a_pool(lane):
         return lane.outcomes(command(kind, "report", "deleter", holder="w1", **fields))
 
     assert declare("cleanup", code="deleter", why="none [no_quarantine]") == "reported"
-    assert lane.query("SELECT kind, code FROM lease.deleters") == [("cleanup", "no_quarantine")]
+    assert lane.query("SELECT kind FROM lease.deleters") == [("cleanup",)]
     assert declare("cleanup", code="deleter") == "reported"
     assert lane.query("SELECT code FROM lease.deleters") == [(None,)]
     assert declare("settlement", code="deleter") == declare("cleanup", code="blocked") == "malformed"

@@ -126,6 +126,14 @@ def test_a_cancel__ends_one_item(pool):
     assert work(pool) == {"b": 1, "c": 1}
 
 
+def test_a_retry__does_not_bring_a_cancelled_item_back(pool):
+    send(pool, {"a": 1, "b": 1})
+    pool.decide(command(KIND, "cancel", "a"), at=0)
+    assert pool.outcomes(command(KIND, "retry", "a"), at=0) == "out_of_step"
+    assert pool.journal()[-1]["reason"] == "needs_requeue"
+    assert work(pool) == {"b": 1}
+
+
 @pytest.mark.parametrize("ending", ["holds", "fails", "releases"])
 def test_a_cancel_after_a_grant__may_have_begun(pool, ending):
     send(pool, {"a": 1, "b": 1})

@@ -195,8 +195,11 @@ REFUSALS = {
     "a plain one for an Engine": lambda site: site.new_deleter(
         asynchronous_check, database=sqlalchemy.create_engine("sqlite://")
     ),
-    "pass a Store": lambda site: leasehold.Deleter(max, str, database=site.connect, quarantine=DAY),
-    "needs a Deleter with a Store": lambda site: leasehold.Deleter(max, str, database=site.connect).restore("files"),
+    "add quarantine=None": lambda site: leasehold.Deleter(max, str, database=site.connect),
+    "pass ignore to the Columns": lambda site: site.new_deleter(ignore=["log.*"]),
+    "needs a Deleter with a Store": lambda site: leasehold.Deleter(
+        max, str, database=site.connect, quarantine=None
+    ).restore("files"),
     "no coroutine function": lambda site: site.new_deleter(asynchronous_check).restore("files"),
     "not one string": lambda site: site.deleter.restore("files", "a"),
     "say who asks": lambda site: site.deleter.erase("files", "a", actor=" ", reason="a leak"),
@@ -221,18 +224,12 @@ def test_deletion__fails_if_its_function_has_not_done_the_work(site):
     def lazy_delete(key):
         yield key
 
-    site.deleter = leasehold.Deleter(lambda *_: [], lazy_delete, database=site.connect, permanent=(TypeError,))
+    site.deleter = leasehold.Deleter(
+        lambda *_: [], lazy_delete, database=site.connect, quarantine=None, permanent=(TypeError,)
+    )
     site.enqueue("a")
     site.work()
     assert site.deleter.counts == {"failed": 1} and site.kit.lease("files", "a").state == "dead"
-
-
-def test_quarantine__moves_nothing_with_an_outbox_that_records_no_fates(site, monkeypatch):
-    monkeypatch.setattr(site.kit._outboxes, "remembers", lambda _: False)
-    site.put("a")
-    site.enqueue("a")
-    site.work()
-    assert site.files() == ["a"]
 
 
 def test_key_with_a_new_delay__is_left_to_its_later_item(site, monkeypatch):
@@ -241,17 +238,6 @@ def test_key_with_a_new_delay__is_left_to_its_later_item(site, monkeypatch):
     site.enqueue("a")
     site.work()
     assert (site.files(), site.deleter.counts, site.kit._outboxes.fates) == (["a"], {"kept": 1}, {})
-
-
-def test_deletion__records_no_fate_in_an_outbox_that_has_none(site, monkeypatch):
-    monkeypatch.setattr(site.kit._outboxes, "remembers", lambda _: False)
-    monkeypatch.setattr(site.kit._outboxes, "successors", None)
-    site.deleter = site.new_deleter(quarantine=None)
-    site.put("a")
-    site.enqueue("a")
-    assert site.report()["a"] == "queued: would be deleted"
-    site.work()
-    assert (site.files(), site.fate("a")) == ([], None)
 
 
 def test_erasure__logs_the_method_that_a_store_with_versions_lacks(site, caplog):

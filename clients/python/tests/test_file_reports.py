@@ -129,8 +129,8 @@ def test_folder_of_a_field__is_told_from_the_folder_around_it(site):
 
 
 def test_orphan__is_queued_despite_a_leading_dot_or_a_namesake_in_another_folder(site):
-    site.put("docs/a.pdf", "old/a.pdf", ".upload")
-    site.use("docs/a.pdf")
+    site.put("docs/a.pdf", "old/a.pdf", ".upload", "old/used", "top")
+    site.use("docs/a.pdf", "old/used", "top")
     assert site.report(queue="")["newly queued"] == "total: 2"
 
 

@@ -13,7 +13,7 @@ from rule_tables import HERE, rows
 
 KEY = "docs/a"
 PATHS = {"live": KEY, "copy": f".quarantine/~/{KEY}/{32 * '0'}", "old": f".quarantine/{KEY}"}
-DELETIONS, MENTIONS, PLACES = rows("deletions", 8), rows("mentions", 3), rows("places", 3)
+DELETIONS, MENTIONS, PLACES = rows("deletions", 8), rows("mentions", 3), rows("places", 2)
 files = leasehold._files
 
 
@@ -151,7 +151,7 @@ def test_bytes(value, name, answer):
     assert answer == ("refused" if text is None else "yes" if files.mentions.Mentions([name]).find(text) else "no")
 
 
-def select(settings, schemas):
+def select(schemas):
     found = [
         files.catalog.TableColumn(
             f"{one.strip('!')}.t.c", "", "", "hidden" if "!" in one else None, one.startswith("own")
@@ -159,16 +159,16 @@ def select(settings, schemas):
         for one in schemas.split()
     ]
     try:
-        places = files.scope.Scope(("backup.*", "own.*"), settings == "strict").select("t.c", found)
+        places = files.scope.Scope(("backup.*", "own.*", "old*")).select("t.c", found)
     except leasehold.LeaseError as refusal:
         return str(refusal)
-    return " ".join(place.label for place in places if not place.obstacle)
+    return " ".join(place.label for place in places)
 
 
-@pytest.mark.parametrize(("settings", "schemas", "result"), PLACES)
-def test_places(settings, schemas, result):
-    said = select(settings, schemas)
-    cause = re.match(r"no file is deleted, because (?:this login sees )?(no column|\w+)", said)
+@pytest.mark.parametrize(("schemas", "result"), PLACES)
+def test_places(schemas, result):
+    said = select(schemas)
+    cause = re.match(r"no file is deleted, because (?:this login sees )?(no column|the ignore pattern|\w+)", said)
     assert (f"stopped by {cause[1]}" if cause else said.replace(".t.c", "")) == result
 
 

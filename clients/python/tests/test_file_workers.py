@@ -36,7 +36,7 @@ def test_failures_between_successes__are_no_outage(site):
             raise OSError
 
     tried, keys = [], [f"{number:02}" for number in range(30)]
-    site.deleter = leasehold.Deleter(lambda *_: [], delete, database=site.connect)
+    site.deleter = leasehold.Deleter(lambda *_: [], delete, database=site.connect, quarantine=None)
     site.delete(*keys)
     assert site.deleter.counts == {"deleted": 15, "failed": 15}
     assert tried != keys, "after a failure, the worker must not go through a bad folder in order"
@@ -49,7 +49,7 @@ def test_coroutine__deletes_only_what_the_check_has_not_found(site):
     site.put("a", "b", "c")
     site.use("a")
     site.rename("b", "c")
-    site.deleter = leasehold.Deleter(leasehold.Columns("document.file"), delete, database=site.connect)
+    site.deleter = leasehold.Deleter(leasehold.Columns("document.file"), delete, database=site.connect, quarantine=None)
     site.delete("a", "b")
     assert (site.files(), site.fate("a"), site.fate("b")) == (["a", "c"], ("kept", "document.file"), ("deleted", None))
 
@@ -121,7 +121,7 @@ def test_start__logs_a_store_that_has_none_of_the_files_in_use(tmp_path, caplog,
     site = FileSite(tmp_path, kit=None)
     site.put("a")
     site.use(name)
-    site.new_deleter(leasehold.Columns(*columns, keep=["logo"]) if columns else pytest.fail)._test_store("files")
+    site.new_deleter(leasehold.Columns(*columns, keep=["logo"]) if columns else pytest.fail)._start("files", None)
     assert [finding in message for message in caplog.messages] == ([True] if finding else [])
 
 
@@ -129,22 +129,22 @@ def test_start__tests_a_store_again_only_on_another_volume(tmp_path, caplog):
     site = FileSite(tmp_path, kit=None)
     site.put("a")
     site.use("a")
-    site.deleter._test_store("files")
+    site.deleter._start("files", None)
     site.store.delete("a")
-    site.deleter._test_store("files")
+    site.deleter._start("files", None)
     assert caplog.messages == []
     site.root.rename(tmp_path / "unmounted")
     site.root.mkdir()
-    site.deleter._test_store("files")
+    site.deleter._start("files", None)
     assert "[wrong_store]" in caplog.text
 
 
 def test_start__does_not_pass_a_store_while_no_file_is_in_use(tmp_path, caplog):
     site = FileSite(tmp_path, kit=None)
     deleter = site.new_deleter(quarantine=None)
-    deleter._test_store("files")
+    deleter._start("files", None)
     site.use("a")
-    deleter._test_store("files")
+    deleter._start("files", None)
     assert "[wrong_store]" in caplog.text
 
 
@@ -154,7 +154,7 @@ def test_rows_of_a_query__name_their_keys_without_further_questions(site):
         return [(key, 7) for key in keys]
 
     questions = []
-    site.deleter = leasehold.Deleter(in_use, pytest.fail, database=site.connect)
+    site.deleter = leasehold.Deleter(in_use, pytest.fail, database=site.connect, quarantine=None)
     site.delete("a", "b")
     assert questions == [["a", "b"]]
 
@@ -202,7 +202,7 @@ def test_coroutine__runs_on_the_callers_loop(site):
         loops.append(asyncio.get_running_loop())
 
     async def main():
-        await site.kit.awork("files", leasehold.Deleter(lambda *_: [], delete, database=site.connect))
+        await site.kit.awork("files", leasehold.Deleter(lambda *_: [], delete, database=site.connect, quarantine=None))
         assert loops == [asyncio.get_running_loop()]
 
     loops = []
@@ -251,12 +251,12 @@ def test_start__accepts_a_store_without_probes_and_a_check_for_asyncio(tmp_path,
     site.use_store(PlainStore(site.root))
     site.put("a")
     site.use("a")
-    site.deleter._test_store("files")
-    site.new_deleter(in_use)._test_store("files")
+    site.deleter._start("files", None)
+    site.new_deleter(in_use)._start("files", None)
     assert caplog.messages == []
 
 
-def test_start__logs_a_store_that_only_pretends_to_bring_a_file_back(tmp_path, caplog):
+def test_start__fails_for_a_store_that_only_pretends_to_bring_a_file_back(tmp_path):
     class OneWayStore(leasehold.FolderStore):
         def move(self, source, target):
             if target.startswith(".quarantine/"):
@@ -266,5 +266,6 @@ def test_start__logs_a_store_that_only_pretends_to_bring_a_file_back(tmp_path, c
     site.use_store(OneWayStore(site.root))
     site.put("a")
     site.use("a")
-    site.deleter._test_store("files")
-    assert "cannot bring back a probe" in caplog.text and site.files() == ["a"]
+    with pytest.raises(leasehold.LeaseError, match="cannot bring back a probe"):
+        site.deleter._start("files", None)
+    assert site.files() == ["a"]

@@ -71,7 +71,7 @@ def test_django__refuses_a_deleter_with_a_coroutine_in_its_transaction(django):
         pass
 
     with pytest.raises(TypeError, match="must be plain functions"):
-        leasehold.Deleter(max, str, forget=forget, database="shop")
+        leasehold.Deleter(max, str, forget=forget, database="shop", quarantine=None)
 
 
 def test_django__fields_name_the_output_and_its_foreign_keys(payroll, django):
@@ -170,7 +170,7 @@ def test_django__gives_its_default_database_to_handlers(released, django, monkey
     with django.transaction.atomic():
         leasehold.Outbox("files").enqueue(django.connection, "a")
     deleted = []
-    released.kit.work("files", leasehold.Deleter(lambda *_: [], deleted.append))
+    released.kit.work("files", leasehold.Deleter(lambda *_: [], deleted.append, quarantine=None))
     released.kit.work("transfers", leasehold.Sender(released.bank.append))
     assert (deleted, len(released.bank)) == (["a"], 1)
 

@@ -269,6 +269,9 @@ static void explain_out_of_step(const struct send *send, const struct document *
     if (send->compose.data != NULL && document_has(send->compose.data, "seen"))
         cli_note(cli, "nothing was dismissed: it has changed, or was answered, since you read it. Read 'leasectl stuck' again. If you have "
                       "booked corrections for it, book its differences once more, because a redo or another change can outdate them");
+    else if (reason != NULL && strcmp(reason, "needs_requeue") == 0)
+        cli_note(cli, "nothing was retried: the file of a cancelled deletion may be in use again. Queue it again in the application, "
+                      "or bring all withdrawn rows back with 'leasectl outbox withdraw KIND --requeue'");
     else if (reason != NULL && strcmp(reason, "unseen") == 0)
         cli_note(cli, "nothing was dismissed. " WORD_UNSEEN_ADVICE);
     else if (finding != NULL && strcmp(finding, "doubts") != 0)

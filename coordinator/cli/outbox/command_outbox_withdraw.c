@@ -219,6 +219,7 @@ static enum cli_exit withdraw(struct outbox_action *action) {
         begun += !can_return(&action->sent[i]);
     if (action->is_dry) {
         cli_note(cli, "%zu would be withdrawn, and %zu more may have begun; nothing was changed", count, begun);
+        cli_note(cli, "a dry run stops no deletion. Without --dry-run, the kind is paused first; --requeue undoes it");
         return CLI_YES;
     }
     cli_note(cli,

@@ -145,6 +145,38 @@ static void report_doubts(void *context, const struct app_row *row) {
     buf_release(&recheck);
 }
 
+/* The row has a reason, the number of the files that it keeps, and the key of one of them. */
+static void report_undeclared(void *context, const struct app_row *row) {
+    const struct search *search = context;
+    struct buf cause = BUF_INIT, list = BUF_INIT;
+    buf_appendf(&cause, "files were not purged (%s), such as %s, because %s", row->values[1], row->values[2],
+                row->values[0]);
+    buf_appendf(&list, "leasectl outbox fate %s --fate quarantined", search->kind);
+    struct app_problem problem = {
+        "column_undeclared", search->kind, buf_text(&cause),
+        .choices = {{"to list the quarantined files with their reasons", buf_text(&list), NULL}}};
+    search->report(search->context, &problem);
+    buf_release(&cause);
+    buf_release(&list);
+}
+
+/* A purge that the worker's search has put off is due again within a day. */
+static bool find_undeclared(struct app_db *db, struct search *search, struct error *error) {
+    static const char postgresql[] =
+        "SELECT replace(f.reason, ' [column_undeclared]', ''), count(*), min(i.name) "
+        "FROM lease_outbox.item i JOIN lease_outbox.fate f ON f.kind = i.kind AND f.name = i.name "
+        "WHERE i.kind = $1 AND i.serial IS NULL AND i.due_at < now() + interval '25 hours' "
+        "AND f.reason LIKE '%[column_undeclared]' GROUP BY 1 ORDER BY 2 DESC LIMIT 10";
+    static const char mysql[] =
+        "SELECT REPLACE(f.reason, ' [column_undeclared]', ''), COUNT(*), MIN(i.name) "
+        "FROM leasehold_outbox i FORCE INDEX (by_time) "
+        "STRAIGHT_JOIN leasehold_fate f ON f.kind = i.kind AND f.name = i.name "
+        "WHERE i.kind = $1 AND i.is_sent = 0 AND i.due_at < UTC_TIMESTAMP(6) + INTERVAL 25 HOUR "
+        "AND f.reason LIKE '%[column_undeclared]' GROUP BY 1 ORDER BY 2 DESC LIMIT 10";
+    return app_db_query(db, search->is_mysql ? mysql : postgresql, (const char *const[]){search->kind}, 1,
+                        &(struct app_reader){report_undeclared, search}, error);
+}
+
 /* A file in doubt is checked again within a day, so the rows that are due later need not be read. */
 static bool find_doubts(struct app_db *db, struct search *search, struct error *error) {
     static const char postgresql[] =
@@ -164,7 +196,8 @@ static bool find_doubts(struct app_db *db, struct search *search, struct error *
     if (!has_fates)
         return true;
     return app_db_query(db, search->is_mysql ? mysql : postgresql, (const char *const[]){search->kind}, 1,
-                        &(struct app_reader){report_doubts, search}, error);
+                        &(struct app_reader){report_doubts, search}, error) &&
+           find_undeclared(db, search, error);
 }
 
 /* A kind's row of `status`. The texts are owned. */

@@ -62,7 +62,6 @@ SHOP_BANK_URL = os.environ.get("SHOP_BANK_URL")
 LEASEHOLD_WORKERS = {"transfers": "shop.transfers.sender"}
 
 SHOP_FILE_DELAY = int(os.environ.get("SHOP_FILE_DELAY", 7 * 86400))  # seconds until the quarantine
-LEASEHOLD_FILES_QUARANTINE = 30 * 86400  # seconds from the quarantine to the purge
 LEASEHOLD_FILES_INTERCEPT = True  # storage.delete() only queues a registered field's file
 LEASEHOLD_FILES_KEEP = ["placeholders/*"]  # files that only code or templates name
 LEASEHOLD_FILES_COLUMNS: list[object] = []  # further columns that name files

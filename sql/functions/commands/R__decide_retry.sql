@@ -35,6 +35,12 @@ BEGIN
     l.health.unfinished_since := coalesce((l.health).unfinished_since, p_at);
     l.health.code := nullif((l.health).code, 'check_failed');
   END IF;
+  -- The outbox has set the row of a cancelled deletion aside, so the application may have taken its file back into use.
+  IF l.state = 'cancelled' AND NOT lease.is_transfer(l)
+     AND EXISTS (SELECT FROM lease.item_serial s WHERE s.lease = l.lease AND s.kind = l.kind) THEN
+    r.reason := 'needs_requeue';
+    RETURN (l, r);
+  END IF;
   -- Without its payload, a worker could act on the wrong thing.
   IF EXISTS (SELECT FROM lease.recovered x WHERE x.lease = l.lease AND x.kind = l.kind AND x.lacks_payload
                                              AND x.generation = coalesce(l.generation, 1)) THEN

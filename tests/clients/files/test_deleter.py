@@ -78,7 +78,11 @@ def test_keys_in_use_are_kept_and_counted(place, app, framework):
     enqueue(app, outbox, used + unused + unused)
     with stack_of(app.shop, framework) as stack, client_of(place) as client:
         deleter = leasehold.Deleter(
-            in_use, deleted.append, forget=lambda _, keys: forgotten.extend(keys), database=stack.database
+            in_use,
+            deleted.append,
+            forget=lambda _, keys: forgotten.extend(keys),
+            database=stack.database,
+            quarantine=None,
         )
         client.worker(outbox.kind, deleter)
         wait_until_empty(app, outbox)
@@ -92,7 +96,7 @@ def test_a_key_that_is_dropped_again__gets_its_new_delay(place, app, name):
     with client_of(place) as client, contextlib.closing(connect()) as editor:
         outbox.enqueue(editor, name, delay=3600)
         editor.commit()
-        client.worker(outbox.kind, leasehold.Deleter(in_use, deleted.append, database=connect))
+        client.worker(outbox.kind, leasehold.Deleter(in_use, deleted.append, database=connect, quarantine=None))
         eventually(lambda: app.keys(f"kind = '{outbox.kind}' AND serial IS NULL"), 60)
         assert deleted == []
         app.make_due(f"kind = '{outbox.kind}'")
@@ -108,7 +112,9 @@ def test_race__the_reference_comes_first(place, app, name, level):
     with client_of(place) as client, contextlib.closing(connect()) as editor:
         assert outbox.reference(editor, name) is True
         rows_of(editor, "INSERT INTO document VALUES (%s)", [name])
-        worker = client.worker(outbox.kind, leasehold.Deleter(in_use, deleted.append, database=connect))
+        worker = client.worker(
+            outbox.kind, leasehold.Deleter(in_use, deleted.append, database=connect, quarantine=None)
+        )
         wait_for_a_lock_wait(app)
         editor.commit()
         wait_until_empty(app, outbox)
@@ -131,7 +137,7 @@ def test_race__the_check_comes_first(place, app, name, level):
     enqueue(app, outbox, [name])
     with client_of(place) as client, contextlib.closing(connect()) as editor, ThreadPoolExecutor() as threads:
         rows_of(editor, "SELECT count(*) FROM document")  # its snapshot is older than the check
-        deleter = leasehold.Deleter(slow_check, lambda _: may_delete.wait(60), database=connect)
+        deleter = leasehold.Deleter(slow_check, lambda _: may_delete.wait(60), database=connect, quarantine=None)
         client.worker(outbox.kind, deleter)
         assert has_checked.wait(60)
         answer = threads.submit(outbox.reference, editor, name)
@@ -165,7 +171,9 @@ def test_strangers_and_bad_keys_fail_alone(place, app, name):
     enqueue(app, outbox, [name + end for end in ("locked", "busy", "gone", "fine")])
     with client_of(place) as client:
         client.request(outbox.kind, name + "stranger")
-        deleter = leasehold.Deleter(in_use, delete, database=app.database.connect, permanent=(PermissionError,))
+        deleter = leasehold.Deleter(
+            in_use, delete, database=app.database.connect, permanent=(PermissionError,), quarantine=None
+        )
         client.worker(outbox.kind, deleter)
         wait_for_state(place, name + "stranger", "dead")
         eventually(lambda: app.keys(f"kind = '{outbox.kind}'") == [name + "locked"], 60)
@@ -209,7 +217,7 @@ def test_asyncio(place, app, name, driver):
             "sqlalchemy": engine,
         }[driver]
         async with client_of(place) as client:
-            client.worker(outbox.kind, deleter := leasehold.Deleter(find, delete, database=database))
+            client.worker(outbox.kind, deleter := leasehold.Deleter(find, delete, database=database, quarantine=None))
             await asyncio.to_thread(wait_until_empty, app, outbox)
         await engine.dispose()
         return deleter.counts
@@ -226,7 +234,11 @@ def local(request):
             outbox.enqueue_all(stack.connection, list("abcd"), delay=3600)
 
         def work(check, delete=deleted.append, **options):
-            return kit.work("files", leasehold.Deleter(check, delete, database=stack.database, **options), batches=True)
+            return kit.work(
+                "files",
+                leasehold.Deleter(check, delete, database=stack.database, quarantine=None, **options),
+                batches=True,
+            )
 
         def reference(key):
             with stack.transaction():

@@ -16,6 +16,7 @@ from applications import python_environment
 from emulators import emulated, programs
 from file_histories import Search
 from file_service import HOSTS, IS_NO_PURGE, WAITS, spring_host
+from folders import is_mark
 from outboxes import app_on
 from pages import snippet
 from python_client import compiled_client
@@ -57,6 +58,9 @@ class SearchedApplication:
         return set(map(self.name_of, self.app.keys()))
 
     def stored(self):
+        return [key for key in self.objects() if not is_mark(key)]
+
+    def objects(self):
         if not self.root:
             return self.call("list")
         return [

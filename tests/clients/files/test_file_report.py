@@ -166,14 +166,13 @@ def test_columns__ask_the_server_for_no_pattern_of_a_whole_bundle(site, monkeypa
     assert [query.count(" LIKE ") for query in queries] == [2, 0]
 
 
-def test_report__names_the_schemas_that_keep_files_or_cannot_be_read(site, caplog):
+def test_report__names_the_schemas_that_keep_files_or_cannot_be_read(site):
     site.app.query("DROP TABLE document"), site.put("own.png", "tenant.png", "backup.png")
     user, password = among_tenants(site.app)
     login = site.shop.login | {"user": user, "password": password}
 
-    def findings(*ignore, is_strict=True, **options):
+    def findings(*ignore, **options):
         columns = leasehold.Columns("document.file", ignore=ignore)
-        columns._scope = columns._scope._replace(is_strict=is_strict)
         driver = pymysql if site.app.is_mysql else psycopg2
         with leasehold.testing.Kit():  # for its outbox
             deleter = leasehold.Deleter(columns, site.store, database=lambda: driver.connect(**login))
@@ -186,11 +185,11 @@ def test_report__names_the_schemas_that_keep_files_or_cannot_be_read(site, caplo
 
     with pytest.raises(leasehold.LeaseError, match=r"secret_\w+.document.file cannot be checked"):
         findings()
-    assert findings(is_strict=False) == ["unchecked secret", "elsewhere backup", "elsewhere tenant"]
-    with pytest.raises(leasehold.LeaseError, match="nothing was queued, because secret"):
-        findings(is_strict=False, queue="")
-    assert caplog.text.count("may be deleted, because secret") == 1
-    assert findings("secret*", "backup*", queue="") == ["orphan backup.png", "elsewhere tenant"]
+    with pytest.raises(leasehold.LeaseError, match=r"add the pattern (secret_\w+)\.\*"):
+        findings("secret*")
+    suffix = user.removeprefix("worker_")
+    assert findings(f"secret_{suffix}.*") == ["elsewhere backup", "elsewhere tenant"]
+    assert findings(f"secret_{suffix}.*", f"backup_{suffix}.*", queue="") == ["orphan backup.png", "elsewhere tenant"]
 
 
 def test_report__reads_each_column_once(site, monkeypatch):

@@ -1,9 +1,12 @@
 """Runs the tests of Deleter and FileKind in java/ on each server and in the kit."""
 
+import hashlib
+
 import pytest
 
 from file_junit import junit
 from file_service import lock_waits
+from frameworks import client_of, leasehold, stack_of
 from outboxes import app_on
 from shops import mysql_shop, postgresql_shop
 
@@ -25,7 +28,7 @@ def test_deleter_on_a_server(request, small_place, server, boot, level):
     ("server", "boot", "level"), [("postgresql", 3, "READ_COMMITTED"), ("any_mysql", 4, "REPEATABLE_READ")]
 )
 def test_file_kind_on_a_server(request, small_place, server, boot, level):
-    assert on_a_server(request, small_place, server, boot, level, "FileKindTest") == 10
+    assert on_a_server(request, small_place, server, boot, level, "FileKindTest") == 12
     split = "SELECT count(*) FROM lease.lease WHERE kind = 'files' AND lease ~ '^[0-9]+$'"
     assert small_place.database.query(split) == [(0,)]
 
@@ -33,16 +36,23 @@ def test_file_kind_on_a_server(request, small_place, server, boot, level):
 @pytest.mark.default
 def test_barriers_of_columns_and_erasure(request, small_place):
     methods = "keepsWhatALobOrAnotherSpellingNames", "testsItsStoreAndErases"
-    assert on_a_server(request, small_place, "postgresql", 3, "READ_COMMITTED", "FileKindTest", *methods) == 2
+    methods += "purgesNoFileThatAnUndeclaredColumnNames", "changesNoStoreOfAnotherDatabase"
+    assert on_a_server(request, small_place, "postgresql", 3, "READ_COMMITTED", "FileKindTest", *methods) == 4
 
 
 def test_file_kind_on_h2_without_the_kit(tmp_path):
     assert junit(4, "WithoutAnOutbox", {"STORE": str(tmp_path)}, "FileKindTest") == 1
 
 
-@pytest.mark.parametrize("silence", [{}, {"LEASEHOLD_SILENCED_NOQUARANTINE": "the bucket has versions"}])
-def test_start_names_a_missing_quarantine(tmp_path, silence):
-    assert junit(4, "WithoutAQuarantine", {"STORE": str(tmp_path)} | silence, "FileKindTest") == 1
+def mark_of(place, app):
+    """The mark that the Python client gives the store of this database."""
+    with client_of(place) as client, stack_of(shop_of(app), "driver") as stack:
+        installation = hashlib.sha256(client._kafka.installation.encode()).hexdigest()
+        return leasehold._db.outbox.place(stack.connection) + installation[:16]
+
+
+def shop_of(app):
+    return (mysql_shop if app.is_mysql else postgresql_shop)(app.database)
 
 
 def on_a_server(request, small_place, server, boot, level, source, *methods):
@@ -55,7 +65,8 @@ def on_a_server(request, small_place, server, boot, level, source, *methods):
             app.query("ALTER DATABASE CHARACTER SET utf8mb4")
         app.forwarder(small_place)
         environment = small_place.environment() | {
-            "SPRING_DATASOURCE_URL": (mysql_shop if app.is_mysql else postgresql_shop)(app.database).jdbc_url,
+            "SPRING_DATASOURCE_URL": shop_of(app).jdbc_url,
+            "MARK": mark_of(small_place, app),
             "SPRING_DATASOURCE_HIKARI_TRANSACTIONISOLATION": f"TRANSACTION_{level}",
             "OUTBOX_TABLE": app.table,
             "LOCK_WAITS": lock_waits(app),

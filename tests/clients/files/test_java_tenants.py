@@ -15,7 +15,8 @@ def test_tenants(request, tmp_path, server):
         url = (mysql_shop if app.is_mysql else postgresql_shop)(app.database).jdbc_url.partition("?")[0]
         environment = {"SPRING_DATASOURCE_URL": f"{url}?user={login}&password={password}", "STORE": str(tmp_path)}
         environment["SPRING_DATASOURCE_URL"] += "&allowPublicKeyRetrieval=true" * app.is_mysql
-        for name, count in ("Released", 3), ("WithAFileKind", 1), ("WithoutAnOutbox", 1):
+        environment["SUFFIX"] = login.removeprefix("worker_")
+        for name, count in ("IgnoringTheSecret", 3), ("WithAnUnreadableSchema", 1), ("WithoutAnOutbox", 2):
             assert junit(4, name, environment, "TenantsTest") == count
         if not app.is_mysql:
             app.query("ALTER TABLE document ENABLE ROW LEVEL SECURITY")

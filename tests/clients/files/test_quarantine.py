@@ -7,17 +7,15 @@ import unicodedata
 
 import pytest
 
-import release
 from file_service import lock_waits
 from folders import DAY, Folder
 from frameworks import client_of, leasehold
-from leasectl import CONFIGURATION, USAGE, Leasectl
+from leasectl import USAGE, Leasectl
 from outboxes import SERVERS, app_on
 from waiting import eventually
 
 KOREAN = unicodedata.normalize("NFD", "문서/계약서 100%'😀.pdf")
 WHO = ("--actor", "ann", "--reason", "a test")
-SCRIPTS = "clients/python/src/leasehold/django/sql"
 
 
 @pytest.fixture(params=SERVERS)
@@ -74,18 +72,6 @@ def test_a_file__is_quarantined_and_then_purged_or_brought_back(place, site):
     assert place.database.query(own_leases, (site.kind,)) == []
 
 
-def test_doctor__knows_whether_the_last_worker_has_a_quarantine(place, site):
-    def reports():
-        rows = place.ctl_json("doctor", "--app-database", site.app.url, ok=(0, 1))
-        return any((row["check"], row.get("subject")) == ("no_quarantine", site.kind) for row in rows)
-
-    site.put("a"), site.call("enqueue", "a")  # without a file, doctor checks the kinds that the outbox has had
-    with working(place, site, site.deleter(quarantine=None)):
-        eventually(reports, 60)
-    with working(place, site, site.deleter()):
-        eventually(lambda: not reports(), 60)
-
-
 @pytest.mark.default_for("postgresql")
 def test_no_quarantine__needs_a_survey_that_is_newer_than_the_key(place, site, monkeypatch):
     monkeypatch.setattr(leasehold._files.alias_cache, "_LIFETIME_FACTOR_MIN", 1e9)
@@ -133,6 +119,7 @@ def test_a_restored_database__gets_its_files_back_and_its_purges(place, site):
 
     assert held() == [f"leasectl outbox restored {site.kind} --actor NAME --reason TEXT"]
     assert {row["fate"] for row in site.ctl("restored", site.kind, *WHO).check(0).json} == {"no_row"}
+    deleter.claim_store()  # On PostgreSQL, the dump has created the tables anew.
     assert held() == [] and [one.subject for one in deleter.restore(site.kind)] == ["a"]
     assert ("quarantined", "b", 1, "no purge is queued") in list(deleter.report(site.kind, queue="", delay=0))
     with working(place, site, deleter):
@@ -295,27 +282,3 @@ def test_fate__names_what_is_wrong(site):
     assert "default:documents" in site.ctl("fate", site.kind, "unknown").check(1).err
     site.ctl("fate", site.kind, "--fate", "lost").check(USAGE)
     site.ctl("fate", "Files").check(USAGE)
-
-
-@pytest.mark.parametrize("server", SERVERS)
-def test_version_2__deletes_as_before_but_has_no_quarantine(request, place, tmp_path, server):
-    with app_on(server, request) as app:
-        app.load(
-            (release.source(release.V0_5_0) / SCRIPTS / f"outbox.{'mysql' if app.is_mysql else server}.sql").read_text()
-        )
-        site, ctl = Folder(app, tmp_path), Leasectl.of(place, app_database=app.url)
-        place.ctl("kind", "add", site.kind, "--mode", "pool", "--attempts", "1000", "--backoff-max", "1s")
-        site.put("a", "b", "c"), site.call("enqueue_all", ["a", "c"])
-        assert site.call("reference", "c") and "version 3" in ctl("outbox", "fate", site.kind).check(CONFIGURATION).err
-        with working(place, site, site.deleter(quarantine=None)):
-            site.wait_for()
-        site.call("enqueue", "b")
-        with working(place, site, site.deleter()):
-            errors = "SELECT 1 FROM lease.timeline WHERE kind = %s AND reason LIKE '%%needs version 3%%'"
-            eventually(lambda: place.database.query(errors, (site.kind,)), 60)
-            assert site.files() == ["b", "c"]
-            ctl("outbox", "install").check(0)
-            site.wait_for("b")
-            with pytest.raises(leasehold.TooLate):
-                site.call("withdraw", "b")
-        assert site.files() == [".quarantine/b", "c"]

@@ -1,4 +1,4 @@
-"""The starter's S3Store before moto: a file comes back from the quarantine with the access that it had."""
+"""The starter's S3Store before moto: a file is private in the quarantine, and gets its access back."""
 
 import contextlib
 import http.client
@@ -22,13 +22,20 @@ HIDDEN = ".quarantine/~/{}/9f86d081884c7d659a2feaa0c55ad015"
 SIGNED = {"Authorization": "AWS4-HMAC-SHA256 Credential=x/20260101/us-east-1/s3/aws4_request, Signature=x"}
 FILES = {
     "private": {},
-    "public": {"x-amz-acl": "public-read"},
+    "public": {
+        "x-amz-acl": "public-read",
+        "Content-Type": "image/png",
+        "Cache-Control": "max-age=60",
+        "Content-Disposition": "attachment; filename*=UTF-8''%EA%B0%80.png",
+        "Expires": "Wed, 21 Oct 2099 07:28:00 GMT",
+        "x-amz-meta-author": "ann",
+    },
     "shared": {"x-amz-grant-read": 'id="partner"', "x-amz-grant-read-acp": 'id="auditor"'},
     "managed": {"x-amz-grant-write-acp": 'id="admin"', "x-amz-grant-full-control": 'id="partner"'},
     "cold": {"x-amz-storage-class": "STANDARD_IA", "Content-Type": "image/png"},
     "secret": {"x-amz-server-side-encryption": "aws:kms", "x-amz-server-side-encryption-aws-kms-key-id": "own-key"},
 }
-KEPT = re.compile("x-amz-(storage-class|server-side)|content-type", re.I)
+KEPT = re.compile("x-amz-(storage-class|server-side|meta)|content-(type|disposition)|cache-control|expires", re.I)
 
 
 class Buckets(throttle.Handler):
@@ -109,6 +116,8 @@ def test_move__there_and_back_keeps_the_access(site, bucket, names):
     assert [name for name, (is_public, *_) in before.items() if is_public] == ["public"] * ("public" in names)
     site.move(bucket, [(name, HIDDEN.format(name)) for name in names])
     assert not any(site.describe(bucket, name) for name in names)
+    access = {name: site.describe(bucket, HIDDEN.format(name))[:2] for name in names}
+    assert access == dict.fromkeys(names, before["private"][:2])
     site.move(bucket, [(HIDDEN.format(name), name) for name in names])
     assert {name: site.describe(bucket, name) for name in names} == before
     assert not any(site.describe(bucket, HIDDEN.format(name)) for name in names)

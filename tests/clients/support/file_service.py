@@ -16,6 +16,7 @@ from pathlib import Path
 from adopters import apply_pages
 from applications import python_environment
 from cache import cached
+from folders import is_mark
 from java_client import JAVA
 from kafka import JVM_QUICK, jars
 from outboxes import app_on
@@ -153,7 +154,8 @@ class PrintedApplication:
 
     def objects(self):
         pages = self.store.get_paginator("list_objects_v2").paginate(Bucket="files")
-        return {one["Key"]: one["Size"] for page in pages for one in page.get("Contents", [])}
+        listed = (one for page in pages for one in page.get("Contents", []))
+        return {one["Key"]: one["Size"] for one in listed if not is_mark(one["Key"])}
 
     def end_delay(self, key, condition="true"):
         """As if its day or its month had passed. A condition that matches many rows would lock them in any order."""

@@ -16,6 +16,11 @@ def without_token(key):
     return re.sub(r"^\.quarantine/~/(.*)/[0-9a-f]{32}$", r".quarantine/\1", key)
 
 
+def is_mark(key):
+    """Whether the object only says which database owns the store."""
+    return ".quarantine/~/.leasehold-owner/" in key
+
+
 def among_tenants(app):
     """Creates the table `document` in four schemas, each with a row for its own file. Returns the name and password of
     a login that may read those of the application, `tenant_…` and `backup_…`, but not that of `secret_…`."""
@@ -70,7 +75,9 @@ class Folder:
             self.app.query("INSERT INTO document VALUES (%s)", name)
 
     def files(self):
-        paths = (path.relative_to(self.path) for path in self.path.rglob("*") if path.is_file())
+        paths = (
+            path.relative_to(self.path) for path in self.path.rglob("*") if path.is_file() and not is_mark(str(path))
+        )
         return sorted(without_token(str(path)) for path in paths)
 
     def call(self, method, *arguments, **options):

@@ -26,4 +26,5 @@ def await_counts(site, period, **expected):
 
 
 def files(site):
-    return sorted(str(path.relative_to(site.store)) for path in site.store.rglob("*") if path.is_file())
+    paths = (path for path in site.store.rglob("*") if path.is_file() and path.parent.name != ".leasehold-owner")
+    return sorted(str(path.relative_to(site.store)) for path in paths)

@@ -636,6 +636,9 @@ class Client:
             handler, rechecks = handler._with_rechecks(kind)
         handler, loop = adapt(handler, bundles)
         self._check_process()
+        if deleter:
+            self._check_usable()
+            deleter._start(kind, self._kafka)
         with self._lock:
             self._check_usable()
             worker = Worker(self._new_link, kind, handler, loop, looks_ahead, **options)
@@ -644,8 +647,7 @@ class Client:
                 worker._on_drain = rechecks.stop
                 rechecks.start(worker._link)
         if deleter and _backend.current.outboxes is None:  # for `leasectl doctor`, and so not in a test kit
-            finding = messages.NO_QUARANTINE(kind) if deleter._quarantine is None else None
-            worker._link.tell(kind, "report", "deleter", fields(code="deleter", reason=finding))
+            worker._link.tell(kind, "report", "deleter", fields(code="deleter"))
         return worker
 
     def _connect(self) -> Runs:

@@ -11,13 +11,15 @@ from ._batch import Batch
 from ._db.database import Source, check_source
 from ._files.batch_deletion import BatchDeletion
 from ._files.calls import Loop
+from ._files.columns import Columns
 from ._files.engine import DeleterEngine, DeleterOptions
 from ._files.erasure import Erasure
 from ._files.finding import Finding
 from ._files.report import Report
 from ._files.restore import restore
-from ._files.store import Store
-from ._link.kafka import log
+from ._files.store import QUARANTINE_S, Store
+from ._files.store_check import StoreCheckFailed
+from ._link.kafka import Kafka, log
 from ._outbox import check_delay
 from ._types import DatabaseSource
 
@@ -29,8 +31,10 @@ class Deleter:
     others in the same transaction, and gets them again on a retry. After the commit, `delete(key)` is called for each;
     it must accept a missing object. Its errors are retried, except those of the classes in `permanent`.
 
-    If `delete` is a `Store`, `quarantine` can give the seconds for which an unused file is only moved out of reach. It
-    is then checked again, and only that check calls `forget`. `after(key)` follows each deletion, at least once.
+    An unused file is first moved out of reach for `quarantine` seconds, for which `delete` must be a `Store`. It is
+    then checked again, and only that check calls `forget`. It stays while any column names it, unless `ignore` has a
+    pattern for that schema.table.column. With `quarantine=None`, a file is deleted for good after the first check.
+    `after(key)` follows each deletion, at least once.
 
     `database` is a Django alias, a SQLAlchemy engine or a function that opens a connection; in Django it is optional.
     The functions may be coroutine functions. If `in_use` is one, the engine or connection must be for asyncio too.
@@ -44,13 +48,16 @@ class Deleter:
         forget: Callable[[Any, list[str]], object] | None = None,
         database: DatabaseSource = None,
         permanent: tuple[type[Exception], ...] = (),
-        quarantine: float | None = None,
+        quarantine: float | None = QUARANTINE_S,
         after: Callable[[str], object] | None = None,
+        ignore: Iterable[str] = (),
     ) -> None:
         source: Source = _frameworks.default_database() if database is None else database
         if source is None:
             raise ValueError("a Deleter needs the database of the outbox: pass database=")
         check_source(source)
+        if ignore and isinstance(in_use, Columns):
+            raise TypeError("pass ignore to the Columns, which also decide what is checked")
         self._quarantine = None if quarantine is None else check_delay(quarantine)
         options = DeleterOptions(
             in_use=in_use,
@@ -61,6 +68,7 @@ class Deleter:
             permanent=permanent,
             quarantine=self._quarantine,
             after=after,
+            declared=in_use if isinstance(in_use, Columns) else Columns(ignore=ignore),
         )
         _check_options(options)
         self._engine = DeleterEngine(options)
@@ -86,13 +94,15 @@ class Deleter:
         Before that, `confirm` gets their number and can decline.
         """
         with self._engine.context(kind) as context:
-            yield from Report(context, check_delay(delay), progress).run(queue, confirm)
+            report = Report(context, self._engine.options.declared, check_delay(delay), progress)
+            yield from report.run(queue, confirm)
 
     def restore(self, kind: str, keys: Iterable[str] = ()) -> list[Finding]:
         """Brings these files back from the quarantine, and all that are in use."""
         if isinstance(keys, str):
             raise TypeError("keys must be a list of keys, not one string")
         with self._engine.context(kind) as context:
+            self._engine.require_own_store([])
             return list(restore(context, list(keys)))
 
     def erase(self, kind: str, key: str, *, actor: str, reason: str) -> Finding:
@@ -100,22 +110,33 @@ class Deleter:
         if not (actor.strip() and reason.strip()):
             raise ValueError(messages.ERASE_NEEDS_ACTOR())
         with self._engine.context(kind) as context:
+            self._engine.require_own_store([key])
             return Erasure(context, key).run(actor, reason, self._engine.call_after)
+
+    def claim_store(self, *, share: bool = False) -> None:
+        """Makes this database the store's owner, as after a move. With `share`, the present owners remain."""
+        self._engine.claim_store(share)
 
     def _handle(self, batch: Batch, loop: Loop) -> None:
         BatchDeletion(self._engine, batch, loop).run()
 
-    def _test_store(self, kind: str) -> None:
-        """Tests the store at a worker's start, and logs what is wrong with it."""
+    def _start(self, kind: str, kafka: Kafka | None) -> None:
+        """Tests and marks the store before a worker starts. Only a fault that no waiting can end is raised."""
+        self._engine.options.declared._require_ready()
+        self._engine.kafka = kafka
         try:
             self._engine.check_store(kind, [])
+        except StoreCheckFailed as fault:
+            if fault.finding == "store_unfit":
+                raise
+            log.error("%s: %s", kind, fault)
         except Exception as error:
-            log.warning("%s: the store is tested later, because the columns cannot be read: %s", kind, error)
+            log.warning("%s: the store is tested later, because of this error: %s", kind, error)
 
 
 def _check_options(options: DeleterOptions) -> None:
     if options.has_quarantine and not options.store:
-        raise TypeError("a quarantine moves files, so pass a Store instead of a function that deletes")
+        raise TypeError(messages.QUARANTINE_NEEDS_STORE("quarantine=None"))
     is_django = isinstance(options.database, str)
     if is_django and (options.is_async or inspect.iscoroutinefunction(options.forget)):
         raise TypeError("Django's transactions block, so in_use and forget must be plain functions")

@@ -5,8 +5,6 @@ UNION ALL
 SELECT 'no_budget', 'any number of files can be deleted in an hour' FROM lease.kinds k
  WHERE k.kind = $1::text AND k.budget IS NULL AND ($3::boolean OR k.kind IN (SELECT d.kind FROM lease.deleters d))
 UNION ALL
-SELECT d.code, d.cause FROM lease.deleters d WHERE d.kind = $1::text AND d.code IS NOT NULL
-UNION ALL
 -- A worker that is alive holds items or keeps a claim open. Between two claims, it has just been seen.
 SELECT 'worker_absent', 'no worker holds or claims its items' FROM lease.kinds k
  WHERE k.kind = $1::text

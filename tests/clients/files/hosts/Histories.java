@@ -91,8 +91,8 @@ class Histories {
     static Object call(String[] words) throws Exception {
         Leasehold client = beans.getBean(Leasehold.class);
         Deleter deleter = new Deleter(new FileColumns().holding("document.file"), STORE);
-        if (hasQuarantine) {
-            deleter = deleter.quarantine(MONTH);
+        if (!hasQuarantine) {
+            deleter = deleter.withoutQuarantine();
         }
         List<Finding> lines = new ArrayList<>();
         switch (words[0]) {

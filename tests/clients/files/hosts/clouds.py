@@ -123,6 +123,18 @@ class Files(unittest.TestCase):
             blob = default_storage.client.get_blob_client(ROOT + NAME)
             self.assertEqual(blob.get_blob_properties().content_settings.content_type, "application/pdf")
 
+    def test_the_store_records_its_owner(self):
+        owners = leasehold.django.deleter()._engine._owners
+        production, staging = (leasehold._files.owners.Applicant(place * 16, "kafka/", bool) for place in "ab")
+        owners.require("default:", production, may_mark=True)
+        with self.assertRaisesRegex(leasehold.LeaseError, "belongs to another"):
+            owners.require("default:", staging, may_mark=True)
+        owners.claim("default:", staging.place, share=False)
+        owners.require("default:", staging, may_mark=True)
+        marks = owners._read_marks("default:")
+        owners._quarantine.delete(marks)
+        self.assertEqual((len(marks), stored()), (1, []))
+
     def test_the_probe_passes_and_a_file_is_erased(self):
         Member.objects.create(avatar=default_storage.save(NAME, ContentFile(b"text")))
         engine = leasehold.django.deleter()._engine

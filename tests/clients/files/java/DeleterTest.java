@@ -44,6 +44,7 @@ import leasehold.Deleter;
 import leasehold.Leasehold;
 import leasehold.TestLeasehold;
 import leasehold.TooLateException;
+import leasehold.spring.FileKind;
 import leasehold.spring.InProcessLeasehold;
 import leasehold.spring.ItemHandler;
 import leasehold.spring.StoredFile;
@@ -55,6 +56,7 @@ import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.core.NestedExceptionUtils;
+import org.springframework.context.annotation.Bean;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.transaction.support.TransactionTemplate;
@@ -75,6 +77,11 @@ abstract class DeleterTest {
 
     @SpringBootApplication
     static class Application {
+        @Bean
+        FileKind files() {
+            return new FileKind("files").withoutQuarantine();
+        }
+
         @ItemHandler(kind = "files")
         void delete(String key) throws Exception {
             DELETED.add(key);
@@ -296,7 +303,8 @@ abstract class DeleterTest {
                 editor.setAutoCommit(false);
                 assertTrue(client.outbox("race").reference(editor, "first"));
                 editor.createStatement().execute("INSERT INTO paper (file) VALUES ('first')");
-                try (var worker = client.worker("race").startBatches(new Deleter(this::inUse, DELETED::add))) {
+                var deleter = new Deleter(this::inUse, DELETED::add).withoutQuarantine();
+                try (var worker = client.worker("race").startBatches(deleter)) {
                     awaitALockWait();
                     editor.commit();
                     await();
@@ -314,7 +322,7 @@ abstract class DeleterTest {
             var deleter = new Deleter((connection, keys) -> {
                 hasChecked.complete(null);
                 return mayCommit.get(60, TimeUnit.SECONDS);
-            }, key -> mayDelete.get(60, TimeUnit.SECONDS));
+            }, key -> mayDelete.get(60, TimeUnit.SECONDS)).withoutQuarantine();
             enqueueAndSend("second");
             try (var worker = client.worker("race").startBatches(deleter)) {
                 hasChecked.get(60, TimeUnit.SECONDS);
@@ -341,7 +349,7 @@ abstract class DeleterTest {
                 editor.setTransactionIsolation(Connection.TRANSACTION_READ_COMMITTED);
                 editor.setAutoCommit(false);
                 var deleter = new Deleter((connection, keys) -> keys.stream().filter("a"::equals).toList(),
-                        key -> client.outbox("race").reference(editor, "a"));
+                        key -> client.outbox("race").reference(editor, "a")).withoutQuarantine();
                 try (var worker = client.worker("race").startBatches(deleter)) {
                     awaitALockWait();
                     assertThrows(TooLateException.class, () -> client.outbox("race").reference(editor, "b"));
@@ -400,7 +408,7 @@ abstract class DeleterTest {
             inTransaction(() -> client.outbox("own").enqueueAll(List.of("used", "locked"), null, Duration.ZERO));
             var deleter = new Deleter((connection, keys) -> keys.contains("used") ? List.of(7) : List.of(), key -> {
                 throw new SecurityException(key);
-            }).permanent(SecurityException.class::isInstance);
+            }).withoutQuarantine().permanent(SecurityException.class::isInstance);
             assertEquals("finished", kit.handleBatch(kit.item("own", "used", null), deleter));
             assertTrue(kit.result("own", "used").get("kept").asBoolean());
             assertEquals("dead", kit.handleBatch(kit.item("own", "locked", null), deleter));

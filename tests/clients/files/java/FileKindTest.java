@@ -39,13 +39,9 @@ import leasehold.spring.FileKind;
 import leasehold.spring.StoredFile;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.beans.factory.annotation.Autowired;
-import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.boot.test.context.SpringBootTest;
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Bean;
 import org.springframework.core.NestedExceptionUtils;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -60,6 +56,7 @@ import org.springframework.util.FileSystemUtils;
     "spring.jpa.hibernate.ddl-auto=update"})
 abstract class FileKindTest {
     static final String CDN = "https://cdn.example/";
+    static final String MARKS = ".quarantine/~/.leasehold-owner/";
     static final Path FOLDER = Path.of(System.getenv("STORE"));
     static final Set<String> DELETED = ConcurrentHashMap.newKeySet();
 
@@ -72,8 +69,8 @@ abstract class FileKindTest {
     @SpringBootApplication
     static class Application {
         @Bean
-        FileKind files(@Value("${bare:false}") boolean isBare) {
-            return new FileKind("files").store(new Flaky()).quarantine(isBare ? null : Duration.ofDays(30))
+        FileKind files() {
+            return new FileKind("files").store(new Flaky())
                     .key(FileKindTest::keyOf).containing("post.body").containing("post.draft").keep("defaults/*")
                     .after(DELETED::add);
         }
@@ -163,16 +160,6 @@ abstract class FileKindTest {
         }
     }
 
-    @ExtendWith(OutputCaptureExtension.class)
-    @TestPropertySource(properties = {"leasehold.workers-enabled=false", "bare=true"})
-    static class WithoutAQuarantine extends FileKindTest {
-        @Test
-        void theStartWarnsUnlessThatIsSilenced(CapturedOutput output) {
-            assertEquals(System.getenv("LEASEHOLD_SILENCED_NOQUARANTINE") == null,
-                    output.getOut().contains("[no_quarantine]"));
-        }
-    }
-
     static class OnServer extends FileKindTest {
         static final String TABLE = System.getenv("OUTBOX_TABLE");
 
@@ -199,6 +186,7 @@ abstract class FileKindTest {
         static Set<String> stored() throws Exception {
             Set<String> keys = new TreeSet<>();
             Store.of(FOLDER).list("", one -> keys.add(one.key().replaceAll("~/|/[0-9a-f]{32}$", "")));
+            keys.remove(".quarantine/.leasehold-owner");
             return keys;
         }
 
@@ -359,7 +347,7 @@ abstract class FileKindTest {
                     one -> found.add(one.type() + " " + one.subject()), progress -> { }, count -> count != 1);
             found.removeIf(line -> line.startsWith("total"));
             assertEquals(Set.of("missing my%20photo.png", "mentioned my photo.png", "mentioned docs/moved.png",
-                    "orphan backup/a.sql", "folder backup/"), Set.copyOf(found));
+                    "orphan backup/a.sql", "folder backup/", "skipped backup/a.sql"), Set.copyOf(found));
             assertEquals(0, count("true"));
             List.of("in draft é.png", "my photo.png", "docs/moved.png").forEach(kind::enqueue);
             endDelays();
@@ -396,6 +384,34 @@ abstract class FileKindTest {
             String fates = TABLE.contains(".") ? "lease_outbox.fate" : "leasehold_fate";
             assertEquals("erased by ann: a test",
                     jdbc.queryForObject("SELECT reason FROM " + fates + " WHERE name = '~erased/leak'", String.class));
+        }
+
+        @Test
+        void purgesNoFileThatAnUndeclaredColumnNames() throws Exception {
+            jdbc.execute("CREATE TABLE remark AS SELECT CONCAT('<img src=\"/shown.png\">') AS body");
+            try {
+                List.of("shown.png", "unused.png").forEach(OnServer::put);
+                List.of("shown.png", "unused.png").forEach(kind::enqueue);
+                endDelays();
+                endDelays();
+                assertEquals(Set.of(".quarantine/shown.png"), stored());
+                assertEquals(1, count("true"));
+            } finally {
+                jdbc.execute("DROP TABLE remark");
+            }
+        }
+
+        @Test
+        void changesNoStoreOfAnotherDatabase() throws Exception {
+            var deleter = new Deleter(new FileColumns().holding("post.cover", FileColumns.urlKey(CDN)),
+                    Store.of(FOLDER));
+            persist(1, put("used"), post -> { });
+            put(MARKS + "1".repeat(32));
+            assertTrue(deleter.testStore(client, "files").orElseThrow().contains("belongs to another"));
+            assertThrows(LeaseException.class, () -> deleter.erase(client, "files", "used", "ann", "a test"));
+            deleter.claimStore(client, "files", false);
+            assertTrue(deleter.testStore(client, "files").isEmpty());
+            assertEquals(List.of(System.getenv("MARK")), List.of(FOLDER.resolve(MARKS).toFile().list()));
         }
 
         @Test

@@ -20,7 +20,6 @@ import leasehold.LeaseException;
 import leasehold.Leasehold;
 import leasehold.Store;
 import leasehold.TestLeasehold;
-import leasehold.internal.files.Scope;
 import leasehold.spring.FileKind;
 import leasehold.spring.InProcessLeasehold;
 import leasehold.spring.ItemHandler;
@@ -28,6 +27,8 @@ import leasehold.spring.StoredFile;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.beans.factory.annotation.Value;
+import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.test.context.SpringBootTest;
@@ -42,6 +43,8 @@ import org.springframework.transaction.support.TransactionTemplate;
 @ExtendWith(OutputCaptureExtension.class)
 abstract class TenantsTest {
     static final Set<String> DELETED = ConcurrentHashMap.newKeySet();
+    static final String SUFFIX = System.getenv("SUFFIX");
+    static final String SECRET = "secret_" + SUFFIX + ".*";
     static final Path FOLDER = Path.of(System.getenv("STORE"));
 
     @Autowired Leasehold client;
@@ -50,9 +53,9 @@ abstract class TenantsTest {
     @SpringBootApplication
     static class Application {
         @Bean
-        @ConditionalOnProperty("strict")
-        FileKind files() {
-            return new FileKind("files");
+        @ConditionalOnProperty(name = "bare", havingValue = "false", matchIfMissing = true)
+        FileKind files(@Value("${ignored:none.*}") String ignored) {
+            return new FileKind("files").withoutQuarantine().ignore(ignored);
         }
 
         @ItemHandler(kind = "files")
@@ -81,36 +84,34 @@ abstract class TenantsTest {
     }
 
     @InProcessLeasehold
-    static class Released extends TenantsTest {
+    @TestPropertySource(properties = "ignored=secret_${SUFFIX}.*")
+    static class IgnoringTheSecret extends TenantsTest {
         @Autowired TestLeasehold kit;
 
         @Test
-        void deletesAndWarnsOnce(CapturedOutput log) throws Exception {
+        void keepsWhatAnyTenantNames() {
             for (String key : List.of("own.png", "tenant.png", "backup.png", "unused.png")) {
                 send(kit, key);
                 assertEquals("finished", kit.await("files", key));
             }
             assertEquals(Set.of("unused.png"), DELETED);
-            assertEquals(1, log.getAll().lines().filter(line -> line.contains("may be deleted, because sec")).count());
-            var lenient = new FileColumns().holding("document.file").with(new Scope(List.of(), false));
-            assertTrue(report(lenient, null).contains("unchecked secret.document.file"));
-            assertTrue(assertThrows(LeaseException.class, () -> report(lenient, "")).getMessage()
-                    .startsWith("nothing was queued, because secret"));
         }
 
         @Test
         void namesABackupAndCanIgnoreIt() throws Exception {
-            var columns = new FileColumns().holding("document.file").ignore("secret*");
+            var columns = new FileColumns().holding("document.file").ignore(SECRET);
             assertEquals(List.of("elsewhere backup.document.file", "elsewhere tenant.document.file"),
                     report(columns, null));
             assertEquals(List.of("orphan backup.png", "elsewhere tenant.document.file"),
-                    report(columns.ignore("backup*"), null));
+                    report(columns.ignore("backup_" + SUFFIX + ".*"), null));
+            assertTrue(assertThrows(LeaseException.class, () -> report(columns.ignore("t*"), null)).getMessage()
+                    .contains("may be a tenant's"));
         }
 
         @Test
         void keepsAKeyThatIsNoPartOfItsValue() throws Exception {
-            var columns = new FileColumns().holding("document.file", name -> "images/" + name).ignore("secret*");
-            var deleter = new Deleter(columns, key -> { });
+            var columns = new FileColumns().holding("document.file", name -> "images/" + name).ignore(SECRET);
+            var deleter = new Deleter(columns, key -> { }).withoutQuarantine();
             transactions.executeWithoutResult(
                     any -> client.outbox("own").enqueue("images/own.png", null, Duration.ZERO));
             assertEquals("finished", kit.handleBatch(kit.item("own", "images/own.png", null), deleter));
@@ -129,8 +130,7 @@ abstract class TenantsTest {
     }
 
     @InProcessLeasehold
-    @TestPropertySource(properties = "strict=true")
-    static class WithAFileKind extends TenantsTest {
+    static class WithAnUnreadableSchema extends TenantsTest {
         @Test
         void deletesNothing(@Autowired TestLeasehold kit, CapturedOutput log) {
             assertStopped(kit, log, "secret");
@@ -151,6 +151,14 @@ abstract class TenantsTest {
         void savesAndLogsAnError(@Autowired EntityManager entities, CapturedOutput log) {
             transactions.executeWithoutResult(status -> entities.find(Document.class, 1).file = "new.png");
             assertTrue(log.getAll().lines().anyMatch(line -> line.contains("ERROR") && line.contains("no outbox")));
+        }
+
+        @Test
+        void aHandlerDoesNotStartUnlessItsKindGoesWithoutAQuarantine() {
+            Exception refusal = assertThrows(Exception.class,
+                    () -> SpringApplication.run(Application.class, "--bare=true", "--spring.batch.job.enabled=false",
+                            "--spring.main.web-application-type=none", "--leasehold.brokers=127.0.0.1:1"));
+            assertTrue(refusal.getCause().getMessage().endsWith("new FileKind(\"files\").withoutQuarantine()"));
         }
     }
 }

@@ -28,11 +28,6 @@ _IS_INSTALLED = {
     sql.MYSQL: "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() "
     "AND table_name = 'leasehold_outbox'",
 }
-_REMEMBERS = {
-    sql.POSTGRESQL: "SELECT 1 WHERE lease_outbox.version() >= 3",
-    sql.MYSQL: "SELECT 1 FROM information_schema.routines WHERE routine_schema = DATABASE() "
-    "AND routine_name = 'leasehold_remember'",
-}
 _REFERENCE_ALL = "SELECT lease_outbox.reference(%s, k) FROM unnest(%s::text[]) WITH ORDINALITY t (k, n) ORDER BY n"
 _ENQUEUE_EACH = """SELECT count(lease_outbox.enqueue(%s, k, p::jsonb))
     FROM unnest(%s::text[], %s::text[]) t (k, p)"""
@@ -74,6 +69,17 @@ _WANTED_BACK_IN = {
         now="UTC_TIMESTAMP(6)",
     ),
 }
+_PURGES = """SELECT name FROM {rows} WHERE kind = %s AND {state} AND due_at < {now} + INTERVAL '1' DAY
+    AND payload LIKE '%%leasehold.purge%%' ORDER BY due_at LIMIT {limit}"""
+# These repeat lease_outbox.place and leasehold_outbox_place, which need a forwarder's privileges.
+_PLACE = {
+    sql.POSTGRESQL: """SELECT left(encode(sha256(convert_to(
+        s.system_identifier || '/' || 'lease_outbox.item'::regclass::oid || '/' || d.oid, 'UTF8')), 'hex'), 16)
+        FROM pg_catalog.pg_control_system() s, pg_catalog.pg_database d WHERE d.datname = current_database()""",
+    sql.MYSQL: """SELECT LEFT(SHA2(CONCAT(COALESCE(MIN(claim_id), ''), HEX(DATABASE())), 256), 16)
+        FROM lease_gate.resource WHERE resource = '~outbox/server'""",
+}
+_NEVER_FORWARDED_KIND = "leasehold-origin"
 
 
 def _has(connection: sql.Connection, table: str, mysql_table: str, kind: str, key: str, condition: str = "") -> bool:
@@ -115,6 +121,31 @@ def wanted_back(connection: sql.Connection, kind: str) -> list[str]:
     """Quarantined files whose check is due. It reads a bounded number of rows, however many wait."""
     with _dialect_of(connection) as dialect:
         return [sql.text_of(key) for (key,) in sql.rows(connection, _WANTED_BACK_IN[dialect], [kind] * 3)]
+
+
+def upcoming_purges(connection: sql.Connection, kind: str, limit: int) -> list[str]:
+    """Returns the keys whose purge was sent or is due within a day, with at most `limit` of each sort."""
+    with _dialect_of(connection) as dialect:
+        if dialect == sql.MYSQL:
+            table, now, states = "leasehold_outbox", "UTC_TIMESTAMP(6)", ("is_sent = 1", "is_sent = 0")
+        else:
+            table, now, states = "lease_outbox.item", "now()", ("serial IS NOT NULL", "serial IS NULL")
+        queries = (_PURGES.format(rows=table, state=state, now=now, limit=limit) for state in states)
+        return [sql.text_of(key) for query in queries for (key,) in sql.rows(connection, query, [kind])]
+
+
+def place(connection: sql.Connection) -> str:
+    """Identifies the database. A standby has the same place, and a database that was loaded from a dump has another."""
+    with _dialect_of(connection) as dialect:
+        return str(sql.text_of(sql.rows(connection, _PLACE[dialect])[0][0]))
+
+
+def require_original(connection: sql.Connection) -> None:
+    """Raises an error that `is_held` accepts if the outbox was installed in another place.
+
+    For a kind that was never forwarded, `lock_sent` compares the present place with that of the installation.
+    """
+    _call(connection, "lock_sent", _NEVER_FORWARDED_KIND, [])
 
 
 def is_held(error: Exception) -> bool:
@@ -207,10 +238,6 @@ class _Tables:
     def confirm(self, connection: sql.Connection, kind: str, keys: list[str], seconds: float) -> list[str]:
         return [key for part in _parts(keys) for key in _call(connection, "confirm", kind, part, seconds)]
 
-    def remembers(self, connection: sql.Connection) -> bool:
-        with _dialect_of(connection) as dialect:
-            return bool(sql.rows(connection, _REMEMBERS[dialect]))
-
     def remember(self, connection: sql.Connection, kind: str, keys: list[str], fate: str, reason: str | None) -> None:
         _call(connection, "remember", kind, keys, fate, reason)
 
@@ -224,7 +251,7 @@ class _Tables:
 
     def restored(self, connection: sql.Connection, kind: str, reason: str) -> list[str]:
         """Returns the keys whose last fate is a restore with this reason."""
-        if not is_installed(connection) or not self.remembers(connection):
+        if not is_installed(connection):
             return []
         with _dialect_of(connection) as dialect:
             table = "leasehold_fate" if dialect == sql.MYSQL else "lease_outbox.fate"

@@ -10,6 +10,7 @@ import random
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any, NamedTuple, TypeVar
 
 from .. import _backend
@@ -18,11 +19,11 @@ from .._batch import Batch, Entry
 from .._db import bridge, outbox, sql
 from .._errors import LeaseError
 from .._link.kafka import log
-from .._reason import Reason
-from . import legacy_quarantine, successors, usage
+from . import legacy_quarantine, purge_search, successors, usage
 from .aliases import Aliases
 from .calls import Loop, require_done, result_of, transaction_on_loop
 from .columns import all_uses
+from .context import KEYS_IN_MEMORY
 from .engine import DeleterEngine
 from .outage import FAILURES_IN_A_ROW
 from .quarantine import PURGE, Fate
@@ -52,26 +53,28 @@ class BatchDeletion:
         self._keys = [entry.name for entry in batch.items]
         self._purges = {entry.name for entry in batch.items if entry.payload == PURGE}
         self._aliases: Aliases | None = None
-        self._has_fate_table = False
         self._sent: set[str] = set()
         """The keys that this database's outbox has sent."""
         self._used: dict[str, str | None] = {}
         """The keys that are in use, each with its reason."""
         self._begun: set[str] = set()
         """The keys whose deletion has begun. Any other unused key was queued again with a new delay."""
+        self._postponed: dict[str, str] = {}
+        """The purges whose files an undeclared column may need, each with its reason."""
         self._successors: dict[str, list[str]] = {}
         self._fates: dict[str, Fate] = {}
 
     def run(self) -> None:
         self._require_working_store()
         self._aliases = self._engine.recent_aliases(self._kind, self._earliest_survey())
+        self._search_before_purges()
         with self._transaction() as connection:
             self._check_keys(connection)
             self._begin_deletions(connection)
             self._read_successors(connection)
             self._batch.check()
         pause = self._process_all()
-        if self._fates and self._has_fate_table:
+        if self._fates:
             with self._transaction() as connection:
                 self._call(connection, self._record_fates)
         if pause:
@@ -81,12 +84,13 @@ class BatchDeletion:
             self._lease.finish({"kept": True})
 
     def _require_working_store(self) -> None:
-        fault = self._engine.check_store(self._kind, self._keys)
-        if not fault:
-            return
-        if delay := self._engine.outages.delay_for(self._lease.name, time.monotonic()):
-            self._lease.later(delay, fault)
-        raise StoreCheckFailed(Reason.parse(fault))  # Dead items raise an alert even if the kind has no brake.
+        try:
+            self._engine.check_store(self._kind, self._keys, self._loop)
+        except StoreCheckFailed as fault:
+            log.error("%s: %s", self._kind, fault)
+            if delay := self._engine.outages.delay_for(self._lease.name, time.monotonic()):
+                self._lease.later(delay, str(fault))
+            raise  # Dead items raise an alert even if the kind has no brake.
 
     def _earliest_survey(self) -> float:
         """Without a quarantine, no second check follows. So the survey must have begun after the keys were sent."""
@@ -99,11 +103,27 @@ class BatchDeletion:
             seconds = self._call(connection, outbox.seconds_since_sent, self._kind, self._keys)
             return time.monotonic() - seconds
 
+    def _search_before_purges(self) -> None:
+        search, quarantine = self._engine.purge_search, self._engine.quarantine
+        if not (search and quarantine and self._purges):
+            return
+        purges = sorted(self._purges)
+        query = partial(self._engine.query, loop=self._loop)
+
+        def upcoming() -> list[str]:
+            return query(lambda connection: outbox.upcoming_purges(connection, self._kind, KEYS_IN_MEMORY))
+
+        if _backend.current.outboxes:  # In the test kit, a month passes at once.
+            found = search.run(purges, query, self._batch.check)
+        else:
+            found = search.recent(purges, upcoming, query, self._batch.check)
+        for key, reason in found.items():
+            self._adopt_legacy_copy(key)
+            if quarantine.copies_of(key):
+                self._postponed[key] = reason
+
     def _check_keys(self, connection: sql.Connection) -> None:
         self._sent = set(self._call(connection, self._table.lock_sent, self._kind, sorted(self._keys)))
-        self._has_fate_table = self._call(connection, self._table.remembers)
-        if self._options.has_quarantine and not self._has_fate_table:
-            raise LeaseError(messages.OUTBOX_TOO_OLD.reason())
         self._used = self._find_used(connection, sorted(self._sent))
 
     def _find_used(self, connection: sql.Connection, keys: list[str]) -> dict[str, str | None]:
@@ -120,12 +140,14 @@ class BatchDeletion:
             unused -= self._purges
         if unused:
             self._begun = set(self._call(connection, self._table.begin_work, self._kind, sorted(unused)))
-        deleted_for_good = self._begun & self._purges if self._options.has_quarantine else self._begun
+        deleted_for_good = self._begun
+        if self._options.has_quarantine:
+            deleted_for_good = self._begun.intersection(self._purges).difference(self._postponed)
         if self._options.forget and deleted_for_good:
             require_done("forget", self._options.forget(connection, sorted(deleted_for_good)), self._loop)
 
     def _read_successors(self, connection: sql.Connection) -> None:
-        if self._begun and self._has_fate_table and self._options.store and not self._options.is_async:
+        if self._begun and self._options.store and not self._options.is_async:
             self._successors = self._table.successors(connection, self._kind, sorted(self._begun))
 
     def _process_all(self) -> _Pause | None:
@@ -201,6 +223,8 @@ class BatchDeletion:
             return None
         if fate := self._keep_for_successor(key):
             return fate
+        if key in self._postponed:
+            return Fate("quarantined", self._postponed[key], is_postponed=True)
         fate = self._remove(key)
         if fate.name == "deleted":
             self._call_after(entry)
@@ -257,7 +281,7 @@ class BatchDeletion:
             if not self._engine.has_logged_lost_file:
                 self._engine.has_logged_lost_file = True
                 log.warning("%s: %s", label, fate.reason)
-        elif fate.successor:
+        elif fate.successor or fate.is_postponed:
             log.warning("%s is kept: %s", label, fate.reason)
         elif fate.name in ("kept", "restored"):
             log.info("%s is %s: %s", label, fate.name, fate.reason or "it is in use")
@@ -278,6 +302,9 @@ class BatchDeletion:
     def _queue_next_checks(self, connection: sql.Connection) -> None:
         purges = sorted(key for key, fate in self._fates.items() if fate.needs_purge)
         self._table.store(connection, self._kind, purges, json.dumps(PURGE), self._options.quarantine or 0)
+        postponed = sorted(key for key, fate in self._fates.items() if fate.is_postponed)
+        recheck_s = min(purge_search.RECHECK_S, self._options.quarantine or 0)
+        self._table.store(connection, self._kind, postponed, json.dumps(PURGE), recheck_s)
         in_doubt = {key: fate.successor for key, fate in self._fates.items() if fate.successor}
         if in_doubt:
             payload = json.dumps(successors.RECHECK)

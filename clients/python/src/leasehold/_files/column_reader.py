@@ -34,13 +34,11 @@ class ColumnReader:
         column = self._column
         if not patterns:
             return self._read(f"SELECT {column.text} FROM {column.table} WHERE {column.value} IS NOT NULL")
-        condition = " OR ".join(f"{_escaped(column.text)} LIKE %s" for _ in patterns)
+        condition = " OR ".join(f"{self._for_like(column.text)} LIKE %s" for _ in patterns)
         return self._read(self._select(column.text, condition), patterns)
 
     def untidy_values(self) -> Iterator[str]:
-        compared = _escaped(self._column.value)
-        if self._dialect == sql.POSTGRESQL:  # PostgreSQL has no LIKE for a collation that ignores case.
-            compared += '::text COLLATE "C"'
+        compared = self._for_like(self._column.value)
         condition = " OR ".join(f"{compared} LIKE %s ESCAPE '!'" for _ in UNTIDY_PATTERNS)
         return self._read(self._select(self._column.value, condition), UNTIDY_PATTERNS)
 
@@ -57,6 +55,11 @@ class ColumnReader:
         if len(keys) == 1:
             return []
         return [value for key in keys for value in self.values_equal_to([key])]
+
+    def _for_like(self, expression: str) -> str:
+        if self._dialect == sql.POSTGRESQL:  # PostgreSQL has no LIKE for a collation that ignores case.
+            return f'({_escaped(expression)})::text COLLATE "C"'
+        return _escaped(expression)
 
     def _select(self, expression: str, condition: str) -> str:
         return f"SELECT {_escaped(expression)} FROM {_escaped(self._column.table)} WHERE {condition}"

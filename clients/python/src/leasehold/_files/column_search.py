@@ -21,6 +21,17 @@ _TOTAL_S = 600
 _SHORTEST_NAME = 4  # A shorter name, like a number, occurs anywhere by chance.
 
 
+def is_searchable(name: str) -> bool:
+    return len(name) >= _SHORTEST_NAME and not name.isdigit()
+
+
+def undeclared_columns(connection: sql.Connection, declared: Columns) -> list[TableColumn]:
+    """Lists the columns that could name a file, and that are neither checked nor ignored."""
+    labels = declared._labels(connection)
+    unchecked = (column for column in text_columns(connection) if column.label not in labels)
+    return [column for column in unchecked if not declared._scope.ignores(column)]
+
+
 class ColumnSearch:
     """A filter picks the parts of a column that may be names. One pass over the real names then confirms them."""
 
@@ -34,15 +45,13 @@ class ColumnSearch:
         """The columns that name an unused file, and may name more in rows that were not read."""
 
     def add_name(self, name: str, *, is_used: bool) -> None:
-        if len(name) >= _SHORTEST_NAME and not name.isdigit():
+        if is_searchable(name):
             self._filter.add(stem_of(name))
             self._names.add(name, is_used)
 
     def run(self, declared: Columns, progress: Callable[[str], object]) -> Iterator[Finding]:
         with self._context.begin() as connection:
-            labels = declared._labels(connection)
-            columns = text_columns(connection)
-        columns = [column for column in columns if column.label not in labels and not declared._scope.ignores(column)]
+            columns = undeclared_columns(connection, declared)
         deadline = time.monotonic() + _TOTAL_S
         for number, column in enumerate(columns, 1):
             progress(f"searching column {number} of {len(columns)}")

@@ -25,9 +25,9 @@ _SAMPLE_ROWS = 20
 class Use(NamedTuple):
     """What a pass over the columns learns from one value."""
 
-    type: Literal["key", "possible key", "foreign", "text", "unchecked"]
+    type: Literal["key", "possible key", "foreign", "text"]
     """The store should have a `key`. A `possible key` keeps a file if there is one, and so does a name in a `text`.
-    A `foreign` value belongs to another store. For an `unchecked` column, the value is the obstacle."""
+    A `foreign` value belongs to another store."""
     value: str
     column: TableColumn
 
@@ -62,9 +62,6 @@ class Column:
                 warn_once(messages.COLUMN_NOT_TEXTUAL(column.label))
         return columns
 
-    def _readable(self, connection: sql.Connection, scope: Scope) -> list[TableColumn]:
-        return [column for column in self._in_scope(connection, scope) if not column.obstacle]
-
     def _has_texts(self, column: TableColumn) -> bool:
         return self._contains or column.category == "compound"
 
@@ -77,7 +74,7 @@ class Column:
         found: dict[str, str] = {}
         if not keys:
             return found
-        for column in self._readable(connection, scope):
+        for column in self._in_scope(connection, scope):
             reader = ColumnReader(connection, column, keys)
             named: set[str] = set()
             if self._has_texts(column):
@@ -108,9 +105,6 @@ class Column:
 
     def _uses(self, connection: sql.Connection, scope: Scope) -> Iterator[Use]:
         for column in self._in_scope(connection, scope):
-            if column.obstacle:
-                yield Use("unchecked", column.obstacle, column)
-                continue
             reader = ColumnReader(connection, column)
             if self._has_texts(column):
                 yield from (Use("text", text, column) for text in reader.texts())
@@ -124,7 +118,7 @@ class Column:
 
     def _sample(self, connection: sql.Connection, scope: Scope) -> Iterator[str]:
         """Yields some keys from both ends of the column, because the oldest rows' files may be lost."""
-        for column in self._readable(connection, scope):
+        for column in self._in_scope(connection, scope):
             if self._has_texts(column):
                 continue
             for order in "", " ORDER BY 1", " ORDER BY 1 DESC":
@@ -135,7 +129,7 @@ class Column:
         """Yields the names that a store with this spelling may change."""
         if spelling is Spelling.EXACT:
             return
-        for column in self._readable(connection, scope):
+        for column in self._in_scope(connection, scope):
             if column.category in ("scalar", "bytes") or not self._has_keys(column):
                 continue
             reader = ColumnReader(connection, column)
@@ -157,7 +151,7 @@ class Columns:
 
     `keep` has patterns of the keys that your code names, such as placeholders. In them, `*` also matches `/`.
     `ignore` has patterns of the `schema.table.column` whose rows need no file, such as `backup.*`. It never applies to
-    one of `columns` in the connection's own schema.
+    one of `columns` in the connection's own schema. To leave one out in another schema, it must name that schema.
     """
 
     def __init__(self, *columns: Column | str, keep: Iterable[str] = (), ignore: Iterable[str] = ()) -> None:
@@ -199,6 +193,9 @@ class Columns:
     def _sample(self, connection: sql.Connection, _prefix: str) -> Iterator[str]:
         """Yields some keys with this prefix that the store should have."""
         return (key for column in self._columns for key in column._sample(connection, self._scope))
+
+    def _require_ready(self) -> None:
+        """Raises an error at a worker's start if the application has a question about its files to answer first."""
 
     def _upload_folders(self) -> set[str]:
         """Returns the folders to which the application's code is known to upload."""

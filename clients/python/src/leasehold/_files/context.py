@@ -11,6 +11,7 @@ from .._db import outbox, sql
 from .._errors import LeaseError
 from .aliases import Aliases
 from .columns import Columns, all_uses
+from .owners import MARKS
 from .quarantine import Quarantine, original_of
 from .spool import pages
 from .store import OnUnreadable, Spelling, Store
@@ -59,9 +60,8 @@ class DeleterContext:
         return used
 
     def successors(self, keys: list[str]) -> dict[str, list[str]]:
-        table = outbox.current()
         with self.begin() as connection:
-            return table.successors(connection, self.kind, keys) if table.remembers(connection) else {}
+            return outbox.current().successors(connection, self.kind, keys)
 
     def sample(self, prefix: str) -> list[str]:
         """Returns some keys that the store should have. It leaves out placeholders, which may be served elsewhere."""
@@ -81,6 +81,9 @@ class DeleterContext:
         store = self.store
         try:
             for key, size, changed in store._readable(folder, on_unreadable):
-                yield key, original_of(key, store._prefix_of(key)), size, changed.timestamp()
+                prefix = store._prefix_of(key)
+                original = original_of(key, prefix)
+                if original != prefix + MARKS:
+                    yield key, original, size, changed.timestamp()
         except Exception as error:
             raise LeaseError(messages.STORE_UNLISTED.reason(repr(error))) from error

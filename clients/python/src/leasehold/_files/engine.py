@@ -6,23 +6,29 @@ import threading
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from functools import cached_property
-from typing import Any
+from functools import cached_property, partial
+from typing import Any, TypeVar
 
 from .. import _backend
-from .._db import sql
+from .._db import bridge, outbox, sql
 from .._db.database import Source
 from .._job.transactions import Transactions
-from .._link.kafka import log
+from .._link.kafka import Kafka
 from .alias_cache import AliasCache
 from .aliases import Aliases
-from .calls import Loop, require_done
+from .calls import Loop, Query, require_done, result_of, transaction_on_loop
+from .columns import Columns
 from .context import DeleterContext
 from .early_restore import EarlyRestore
 from .outage import OutageDetector
+from .owners import Applicant, StoreOwners
+from .purge_search import PurgeSearch
 from .quarantine import Quarantine
 from .store import Store
-from .store_check import Evidence, NoEvidence, StoreCheck, StoreCheckFailed
+from .store_check import Evidence, NoEvidence, StoreCheck
+
+T = TypeVar("T")
+_NEEDS_STORE = "this needs a Deleter with a Store, and an in_use that is no coroutine function"
 
 
 @dataclass
@@ -37,6 +43,8 @@ class DeleterOptions:
     permanent: tuple[type[Exception], ...]
     quarantine: float | None
     after: Callable[[str], object] | None
+    declared: Columns
+    """The checked and the ignored columns. A check function of the application's own has only ignored ones."""
 
     @property
     def has_quarantine(self) -> bool:
@@ -57,6 +65,12 @@ class DeleterEngine:
         self.early_restore = EarlyRestore()
         self.has_logged_lost_file = False
         self._store_check = StoreCheck(self.quarantine, options.has_quarantine) if self.quarantine else None
+        self._owners = StoreOwners(self.quarantine, options.has_quarantine) if self.quarantine else None
+        self.kafka: Kafka | None = None
+        """The Kafka of the client that has started the worker."""
+        self.purge_search = None
+        if options.store and options.quarantine is not None:
+            self.purge_search = PurgeSearch(options.store, options.declared, options.quarantine)
         self._alias_cache = AliasCache(options.quarantine)
         self._counts = Counter[str]()
         self._counts_lock = threading.Lock()
@@ -76,11 +90,20 @@ class DeleterEngine:
     def transactions(self) -> contextlib.closing[Transactions]:
         return contextlib.closing(Transactions(self.options.database))
 
+    def query(self, function: Callable[[sql.Connection], T], loop: Loop = None) -> T:
+        """Calls a function with a blocking connection, in a transaction that needs no lease."""
+        if loop and self.options.is_async:
+            with transaction_on_loop(self.options.database, loop) as connection:
+                result: T = result_of(bridge.call(connection, function), loop)
+                return result
+        with self.transactions() as transactions, transactions.begin() as transaction:
+            return function(transaction.connection)
+
     @contextlib.contextmanager
     def context(self, kind: str, aliases: Aliases | None = None) -> Iterator[DeleterContext]:
         """A context that gets no aliases surveys them when it first needs them."""
         if not self.quarantine or self.options.is_async:
-            raise TypeError("this needs a Deleter with a Store, and an in_use that is no coroutine function")
+            raise TypeError(_NEEDS_STORE)
 
         @contextlib.contextmanager
         def begin() -> Iterator[sql.Connection]:
@@ -113,23 +136,52 @@ class DeleterEngine:
             return survey()
         return self._alias_cache.recent(survey, not_before)
 
-    def check_store(self, kind: str, due_keys: list[str]) -> str | None:
-        """Logs and returns what is wrong with the store. Without keys, it tests each of the store's storages."""
+    def check_store(self, kind: str, due_keys: list[str], loop: Loop = None) -> None:
+        """Raises StoreCheckFailed if the worker must not use the store. Without keys, it tests each of its storages."""
         store = self.options.store
-        if not (store and self._store_check) or _backend.current.outboxes is not None:
-            return None
-        prefixes = sorted(set(map(store._prefix_of, due_keys))) or store._prefixes()
-        try:
-            with self._evidence(kind) as evidence:
-                for prefix in prefixes:
-                    keys = [key for key in due_keys if store._prefix_of(key) == prefix]
-                    self._store_check.require(prefix, keys, evidence)
-        except StoreCheckFailed as fault:
-            log.error("%s: %s", kind, fault)
-            return str(fault)
-        return None
+        if not (store and self._store_check and self._owners) or _backend.current.outboxes is not None:
+            return
+        prefixes = store._prefixes_of(due_keys) if due_keys else store._prefixes()
+        with self._evidence(kind) as evidence:
+            for prefix in prefixes:
+                keys = [key for key in due_keys if store._prefix_of(key) == prefix]
+                self._store_check.require(prefix, keys, evidence)
+        if not self.kafka or (self.options.is_async and not loop):  # The start may be running on the event loop.
+            return
+        for prefix in prefixes:
+            if not self._owners.is_confirmed(prefix):
+                applicant = _applicant(partial(self.query, loop=loop), self.kafka.installation)
+                self._owners.require(prefix, applicant, may_mark=self._store_check.has_passed(prefix))
+
+    def require_own_store(self, keys: list[str]) -> None:
+        """Tests the owner before a command changes these keys, or without keys any storage."""
+        store = self.options.store
+        if store and self._owners and _backend.current.outboxes is None:
+            for prefix in store._prefixes_of(keys) if keys else store._prefixes():
+                self._owners.require(prefix, _applicant(self.query, None), may_mark=False)
+
+    def claim_store(self, share: bool) -> None:
+        store = self.options.store
+        if not (store and self._owners) or self.options.is_async:
+            raise TypeError(_NEEDS_STORE)
+        place = self.query(outbox.place)
+        for prefix in store._prefixes():
+            self._owners.claim(prefix, place, share=share)
 
     def _evidence(self, kind: str) -> contextlib.AbstractContextManager[Evidence]:
         if self.options.is_async:
             return contextlib.nullcontext(NoEvidence())
         return self.context(kind)
+
+
+def _applicant(query: Query, installation: str | None) -> Applicant:
+    def is_copy() -> bool:
+        try:
+            query(outbox.require_original)
+        except Exception as error:
+            if not outbox.is_held(error):
+                raise
+            return True
+        return False
+
+    return Applicant(query(outbox.place), installation, is_copy)

@@ -41,6 +41,8 @@ class FolderStore(Store):
         self._prune(source)
 
     def put_probe(self, key: str) -> None:
+        if key.startswith(QUARANTINE):
+            (self._root / QUARANTINE).mkdir(0o700, parents=True, exist_ok=True)
         path = self._path(key)
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text("A test of Leasehold's quarantine.")

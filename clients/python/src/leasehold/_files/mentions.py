@@ -3,7 +3,7 @@
 import re
 import unicodedata
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 
 from .encodings import readings
 from .spool import BloomFilter
@@ -11,12 +11,32 @@ from .spool import BloomFilter
 _WORD = re.compile(r"[^\W_]+")
 _UP_TO_LAST_WORD = re.compile(r".*[^\W_]", re.DOTALL)
 _CONTROL = re.compile(rb"[\x00-\x08\x0e-\x1f]")
+_PATTERNS_MAX = 10  # The server reads each text once for each pattern. For more, the client searches faster.
 _WORD_GROUPS = 1 << 12  # A NameFilter keeps the lengths of its names for so many groups of last words.
 
 
 def like_pattern(name: str) -> str:
     """Returns a pattern for every text that mentions the name. No encoding changes ASCII letters and digits."""
     return "%".join(["", *re.findall(r"[A-Za-z0-9]+", unicodedata.normalize("NFC", name)), ""])
+
+
+def like_patterns(names: Collection[str]) -> list[str]:
+    """Returns a few patterns that match every text with one of the names, or none if all texts must be read.
+
+    Many names usually share their folder or their extension. The rules are in tests/clients/rules/patterns.txt.
+    """
+    words_of_names = [like_pattern(name).split("%")[1:-1] for name in names]
+    choices: list[Callable[[list[str]], list[str]]] = [
+        lambda words: words,
+        lambda words: words[:1] + words[1:][-1:],
+        lambda words: words[:1],
+        lambda words: words[-1:],
+    ]
+    for choose in choices:
+        patterns = {"%".join(["", *choose(words), ""]) for words in words_of_names}
+        if len(patterns) <= _PATTERNS_MAX:
+            return sorted(patterns)
+    return []
 
 
 def text_in(value: bytes, are_names_ascii: bool) -> str | None:

@@ -29,6 +29,7 @@ class _Candidate(NamedTuple):
     key: str
     size: int
     doubt: str | None
+    is_quarantined: bool
 
 
 class Orphans:
@@ -50,7 +51,7 @@ class Orphans:
         self._unused.add(key, size, stage)
 
     def add_copy_without_purge(self, key: str, size: int) -> None:
-        self._candidates.add(key, size, None)
+        self._candidates.add(key, size, None, True)
 
     def add_used(self, name: str) -> None:
         self._used_by_folder[self._folder_of(name, self._used_by_folder)] += 1
@@ -90,7 +91,7 @@ class Orphans:
                 yield Finding("orphan", key, size, "newer than the delay")
             else:
                 yield Finding("orphan", key, size, "older than the delay")
-                self._candidates.add(key, size, self._doubt_about(key, name, unmatched_bases))
+                self._candidates.add(key, size, self._doubt_about(key, name, unmatched_bases), False)
 
     def _doubt_about(self, key: str, name: str, unmatched_bases: set[str]) -> str | None:
         if self._spelling.may_change(name) and self._store.canonical_key(key) != key:
@@ -136,13 +137,13 @@ class Orphans:
         self, prefix: str, undeclared: set[str], delay: float, confirm: Callable[[int], bool]
     ) -> Iterator[Finding]:
         count = 0
-        for candidate in self._candidates_under(prefix, undeclared):
+        for candidate in self._to_queue(prefix, undeclared):
             if candidate.doubt:
                 yield Finding("skipped", candidate.key, None, candidate.doubt)
             else:
                 count += 1
         if count and confirm(count):
-            keys = (candidate.key for candidate in self._candidates_under(prefix, undeclared) if not candidate.doubt)
+            keys = (candidate.key for candidate in self._to_queue(prefix, undeclared) if not candidate.doubt)
             for page in pages(keys, outbox.KEYS_PER_CALL):
                 with self._context.begin() as connection:
                     Outbox(self._context.kind).enqueue_all(connection, page, delay=delay)
@@ -152,7 +153,7 @@ class Orphans:
 
     def _candidates_under(self, prefix: str, undeclared: set[str]) -> Iterator[_Candidate]:
         """`undeclared` has the names that were found in columns which the worker does not check."""
-        for key, size, doubt in self._candidates:
+        for key, size, doubt, is_quarantined in self._candidates:
             name = self._store._name_of(key)
             if not name.startswith(prefix):
                 continue
@@ -160,7 +161,23 @@ class Orphans:
                 doubt = "an undeclared column names it"
             elif not doubt and not is_key(key):
                 doubt = "the outbox cannot hold its key"
-            yield _Candidate(key, size, doubt)
+            yield _Candidate(key, size, doubt, is_quarantined)
+
+    def _to_queue(self, prefix: str, undeclared: set[str]) -> Iterator[_Candidate]:
+        for candidate in self._candidates_under(prefix, undeclared):
+            if candidate.doubt or candidate.is_quarantined:
+                yield candidate
+            else:
+                yield candidate._replace(doubt=self._doubt_about_folder(self._store._name_of(candidate.key), prefix))
+
+    def _doubt_about_folder(self, name: str, prefix: str) -> str | None:
+        """A folder in which no file is in use may hold backups or thumbnails, so the prefix must name it."""
+        folder = self._folder_of(name, self._used_by_folder)
+        if self._used_by_folder[folder] or folder in self._upload_folders:
+            return None
+        top, slash, _ = name.partition("/")
+        is_named = prefix.startswith(top + slash) if slash else bool(prefix)
+        return None if is_named else messages.FOLDER_UNUSED(top + slash)
 
     def _folder_of(self, name: str, known: Counter[str]) -> str:
         """Returns a field's folder, or else the topmost. Folders beyond the limit are counted together."""

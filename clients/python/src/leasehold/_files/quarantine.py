@@ -27,6 +27,8 @@ class Fate(NamedTuple):
     """The new name of the file's row, if the file is kept because that name opens nothing."""
     is_lost: bool = False
     """The worker would have kept the file, but it is gone."""
+    is_postponed: bool = False
+    """The search has kept the file from its purge."""
 
 
 def original_of(key: str, prefix: str = "") -> str | None:

@@ -30,20 +30,20 @@ _MANY_MISMATCHES = 10
 
 
 class Report:
-    def __init__(self, context: DeleterContext, delay: float, progress: Callable[[str], object]) -> None:
+    def __init__(
+        self, context: DeleterContext, declared: Columns, delay: float, progress: Callable[[str], object]
+    ) -> None:
         self._context = context
         self._kind = Outbox(context.kind).kind
         self._store = context.store
         self._spelling = context.store._spelling()
-        self._columns = context.columns or Columns()
+        self._columns = declared
         self._delay = delay
         self._progress = progress
         self._totals = _Totals()
         """The files of each type of line."""
         self._elsewhere = _Totals()
         """The files that only a column of another schema keeps, by that column."""
-        self._unchecked: dict[str, str] = {}
-        """The columns that cannot be read, each with its obstacle."""
         self._unreadable_folders: list[Finding] = []
         self._successors: dict[str, list[str]] = {}
         self._unlisted_successors: set[str] = set()
@@ -113,10 +113,8 @@ class Report:
             self._orphans.add_value(self._store._name_of(use.value), use.column.label, is_unmatched=False)
         elif use.type == "foreign":
             self._orphans.add_value(use.value, use.column.label, is_unmatched=True)
-        elif use.type == "text":
-            self._inventory.add_text(use.value, use.column)
         else:
-            self._unchecked[use.column.label] = use.value
+            self._inventory.add_text(use.value, use.column)
 
     def _key_of(self, name: str) -> str:
         if self._spelling.may_change(self._store._name_of(name)):
@@ -233,8 +231,6 @@ class Report:
 
     def _remarks(self) -> Iterator[Finding]:
         yield from self._unreadable_folders
-        for column, obstacle in self._unchecked.items():
-            yield Finding("unchecked", column, None, obstacle)
         for column, count in sorted(self._elsewhere.counts.items()):
             yield Finding("elsewhere", column, self._elsewhere.sizes[column], messages.KEPT_ELSEWHERE(count))
         counts = self._totals.counts
@@ -251,8 +247,6 @@ class Report:
                 yield Finding("total", name, self._totals.sizes[name], str(count))
 
     def _refuse_in_doubt(self) -> None:
-        for column, obstacle in self._unchecked.items():
-            raise LeaseError(messages.ORPHANS_IN_DOUBT.reason(column, obstacle))
         for column in self._search.partly_read:
             raise LeaseError(messages.ORPHANS_NAMED.reason(column))
         used = self._totals.counts["used"]

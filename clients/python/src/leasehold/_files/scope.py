@@ -13,28 +13,32 @@ from .catalog import TableColumn
 class Scope(NamedTuple):
     ignore: tuple[str, ...] = ()
     """Patterns of the columns whose rows need no file."""
-    is_strict: bool = True
-    """Whether an unreadable table in another schema stops the check. It must not stop an application with the settings
-    of release 0.5.0, which read no other schema."""
 
     def ignores(self, column: TableColumn) -> bool:
-        return any(fnmatchcase(column.label, pattern) for pattern in self.ignore)
+        return bool(self._patterns_for(column))
 
     def select(self, name: str, found: list[TableColumn]) -> list[TableColumn]:
-        """Returns the application's own columns first. The caller must skip a column that has an obstacle."""
+        """Returns the application's own columns first. It fails if one of the columns cannot be read in full."""
         own = [column for column in found if column.is_own]
-        others = [column for column in found if not column.is_own and not self.ignores(column)]
+        others = [column for column in found if not column.is_own and not self._exempts(column)]
         if not own and not others:
             raise LeaseError(messages.COLUMN_MISSING.reason(name))
         for column in own + others:
-            if not column.obstacle:
-                continue
-            if column.is_own:
-                raise LeaseError(messages.COLUMN_UNCHECKED.reason(column.label, column.obstacle))
-            if self.is_strict or not own:
-                raise LeaseError(messages.OTHER_COLUMN_UNCHECKED.reason(column.label, column.obstacle))
-            warn_once(messages.OTHER_COLUMN_SKIPPED(column.label, column.obstacle))
+            if column.obstacle:
+                message = messages.COLUMN_UNCHECKED if column.is_own else messages.OTHER_COLUMN_UNCHECKED
+                raise LeaseError(message.reason(column.label, column.obstacle))
         return own + others
+
+    def _exempts(self, column: TableColumn) -> bool:
+        """A checked column is left out only by its schema's name, because a wildcard also matches future tenants."""
+        patterns = self._patterns_for(column)
+        schema = column.label.partition(".")[0]
+        if patterns and not any(pattern.startswith(f"{schema}.") for pattern in patterns):
+            raise LeaseError(messages.IGNORE_TOO_WIDE.reason(patterns[0], column.label, schema))
+        return bool(patterns)
+
+    def _patterns_for(self, column: TableColumn) -> list[str]:
+        return [pattern for pattern in self.ignore if fnmatchcase(column.label, pattern)]
 
 
 @functools.cache

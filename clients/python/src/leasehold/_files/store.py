@@ -9,6 +9,9 @@ from datetime import datetime
 QUARANTINE = ".quarantine/"
 HIDDEN = f"{QUARANTINE}~/"
 """In this folder, each key has a folder of its own, in which its file has a random name."""
+QUARANTINE_S = 30 * 86400
+"""The default time from a file's move into the quarantine to its purge."""
+NO_QUARANTINE_LINE = "quarantine=None (in Django, LEASEHOLD_FILES_QUARANTINE = None)"
 Listed = tuple[str, int, datetime]
 OnUnreadable = Callable[[str, Exception], object]
 """Gets a folder that cannot be listed, and the error."""
@@ -58,7 +61,7 @@ class Store(abc.ABC):
         """The key, size and time of the last change of each object under the folder, which is "" or ends with /."""
 
     def put_probe(self, key: str) -> None:
-        """Creates a small object, with which a worker tests the quarantine before it moves a real file. Optional."""
+        """Creates a small object, with which a worker tests the quarantine and marks the store as its own. Optional."""
         raise NotImplementedError
 
     def canonical_key(self, name: str) -> str:
@@ -115,6 +118,10 @@ class Store(abc.ABC):
 
     def _prefixes(self) -> list[str]:
         """A store that joins several storages gives the keys of each storage a prefix."""
+        return [""]
+
+    def _prefixes_of(self, keys: list[str]) -> list[str]:
+        """Returns the prefixes of the storages that have these keys."""
         return [""]
 
     def _prefix_of(self, _key: str) -> str:

@@ -10,6 +10,7 @@ from .. import _messages as messages
 from .._errors import LeaseError
 from .._link.kafka import log
 from .quarantine import Quarantine
+from .store import NO_QUARANTINE_LINE
 
 # These limits bound the calls of the store that one check makes.
 _DUE_KEYS_MAX = 20
@@ -65,6 +66,8 @@ class StoreCheck:
             try:
                 found = self._find_known_file(prefix, due_keys, evidence)
             except _CannotTell as cause:
+                if self._has_quarantine:
+                    raise StoreCheckFailed(messages.STORE_SILENT.reason(cause, NO_QUARANTINE_LINE)) from cause
                 log.info("the store was not tested, because it does not say whether a file exists: %s", cause)
                 self._retry_at[prefix] = time.monotonic() + _RETRY_S
                 return
@@ -73,6 +76,9 @@ class StoreCheck:
             if self._has_quarantine:
                 self._probe(prefix, found)
             self._passed_volumes[prefix] = volume
+
+    def has_passed(self, prefix: str) -> bool:
+        return prefix in self._passed_volumes
 
     def _find_known_file(self, prefix: str, due_keys: list[str], evidence: Evidence) -> str | None:
         """One file that is due or in use shows that the store is the right one. None means that none is expected."""
@@ -110,6 +116,7 @@ class StoreCheck:
         try:
             self._store.put_probe(key)
         except NotImplementedError:
+            self._require_move(key)
             return
         except Exception as error:
             log.warning(messages.PROBE_REFUSED(repr(error)))
@@ -128,7 +135,16 @@ class StoreCheck:
         except Exception as error:
             with contextlib.suppress(Exception):
                 self._quarantine.delete(self._quarantine.copies_of(key))
-            raise StoreCheckFailed(messages.STORE_UNFIT.reason(step, repr(error))) from error
+            raise StoreCheckFailed(messages.STORE_UNFIT.reason(step, repr(error), NO_QUARANTINE_LINE)) from error
         finally:
             with contextlib.suppress(Exception):
                 self._store.delete(key)
+
+    def _require_move(self, missing_key: str) -> None:
+        """Without a probe, the move of a missing file still shows whether the store has implemented the method."""
+        try:
+            self._store.move(missing_key, f"{missing_key}-moved")
+        except NotImplementedError as error:
+            raise StoreCheckFailed(messages.STORE_UNFIT.reason("move", repr(error), NO_QUARANTINE_LINE)) from error
+        except Exception as error:
+            log.debug("the store has refused to move a missing file, as it should: %r", error)

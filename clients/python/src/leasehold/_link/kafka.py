@@ -1,8 +1,10 @@
 """Creates Kafka clients from the user's properties and those that the protocol fixes."""
 
+import contextlib
 import logging
 import sys
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Any
 
 from confluent_kafka import OFFSET_END, Consumer, KafkaError, KafkaException, Producer, TopicPartition
@@ -25,6 +27,7 @@ _DEFAULTS = {
 # Command ids already make retries safe, and an idempotent producer can fail permanently after an outage.
 _PRODUCER = {"partitioner": "murmur2_random", "acks": "all", "enable.idempotence": False, "max.in.flight": 1}
 _CONSUMER = {"enable.auto.commit": False, "enable.partition.eof": False, "allow.auto.create.topics": False}
+_METADATA_TIMEOUT_S = 5
 _PERMANENT = (KafkaError.UNKNOWN_TOPIC_OR_PART, KafkaError.TOPIC_AUTHORIZATION_FAILED, KafkaError.TOPIC_EXCEPTION)
 
 
@@ -50,6 +53,13 @@ class Kafka:
         consumer = Consumer(own | more | _DEFAULTS | self.properties | _CONSUMER)
         consumer.poll(0)  # older confluent-kafka calls oauth_cb only from a poll, and cannot log in before it
         return consumer
+
+    @cached_property
+    def installation(self) -> str:
+        """The cluster's id and the topic prefix, which no two installations of Leasehold share."""
+        with contextlib.closing(self.consumer("latest")) as consumer:
+            metadata = consumer.list_topics(f"{self.prefix}lease.results", timeout=_METADATA_TIMEOUT_S)
+        return f"{metadata.cluster_id or ''}/{self.prefix}"
 
 
 def _refuse_green_threads() -> None:

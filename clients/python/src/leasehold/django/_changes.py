@@ -75,7 +75,7 @@ class Changes:
         # The worker that gets a sent key may have surveyed the unusual names already, so it is told of a new one.
         new_aliases = {(key, name) for key, name in needed if name and key != name and key in already_sent}
         successors = self._successors(keys_of) | new_aliases
-        if successors and _files.has_fate_table(alias):
+        if successors:
             outbox.current().add_successors(db, deletions.kind, successors)
 
     def _needed_keys(self, keys_of: dict[Any, "_Keys"]) -> set[tuple[str, str | None]]:

@@ -18,12 +18,14 @@ from django.db.models import signals
 from django.db.models.fields.files import FieldFile, ImageFieldFile
 
 from .. import _messages as messages
+from .._errors import LeaseError
 from .._reason import Reason
 from . import _files
-from ._deleting import file_deleted
+from ._signals import file_deleted
 
 TESTED = ((4, 1), (4, 2), (5, 0), (5, 1), (5, 2), (6, 0), (6, 1))
 """The versions of Django on which the wrappers of its private methods are tested."""
+_STOP_THE_WORKER = ("django_cleanup", "default_not_kept", "storage_by_row", "thumbnails_stay")
 
 
 class _Finding(NamedTuple):
@@ -32,25 +34,40 @@ class _Finding(NamedTuple):
     text: str
     hint: str
     level: int = checks.WARNING
-    """What release 0.6.0 did not report is only INFO, so that it fails no `check --fail-level WARNING`."""
 
 
 def check(**_: object) -> list[Any]:
+    return [
+        checks.CheckMessage(found.level, found.text, hint=found.hint, obj=found.subject, id=f"leasehold.{found.id}")
+        for found in _findings()
+    ]
+
+
+def require_answers() -> None:
+    """Keeps a worker from starting while a check says that it would delete a needed file, or leave deleted ones."""
+    for found in _findings():
+        code = Reason.parse(found.text).code
+        if code in _STOP_THE_WORKER and f"leasehold.{found.id}" not in settings.SILENCED_SYSTEM_CHECKS:
+            name = f"{code} {found.subject}" if found.subject else code
+            advice = f'{found.hint} If that does not apply, add "{name}": "REASON" to LEASEHOLD_SILENCED.'
+            text = Reason.parse(found.text).text
+            raise LeaseError(
+                Reason(code, f"no file is deleted, because of {found.subject or 'a check'}: {text} {advice}")
+            )
+
+
+def _findings() -> list[_Finding]:
     findings = list(_of_the_project())
     for field in _files.delays:
         findings += _of_a_field(field)
-    return [
-        checks.CheckMessage(found.level, found.text, hint=found.hint, obj=found.subject, id=f"leasehold.{found.id}")
-        for found in findings
-        if not _is_silenced(found)
-    ]
+    return [found for found in findings if not _is_silenced(found)]
 
 
 def _is_silenced(finding: _Finding) -> bool:
     reasons = getattr(settings, "LEASEHOLD_SILENCED", {})
     code = Reason.parse(finding.text).code
     if not isinstance(reasons, Mapping) or not all(reasons.values()):
-        raise ImproperlyConfigured('LEASEHOLD_SILENCED gives a reason for each check: {"no_quarantine": "REASON"}')
+        raise ImproperlyConfigured('LEASEHOLD_SILENCED gives a reason for each check: {"thumbnails_stay": "REASON"}')
     return code in reasons or f"{code} {finding.subject}" in reasons
 
 
@@ -66,28 +83,25 @@ def _of_the_project() -> Iterator[_Finding]:
     for alias in _files.databases():
         if connections[alias].vendor not in _files.VENDORS:
             yield _Finding("W002", None, messages.NO_OUTBOX_POSSIBLE(alias), "Use PostgreSQL, MySQL or MariaDB.")
-        elif getattr(settings, "LEASEHOLD_FILES_QUARANTINE", None) is None:
-            hint = "Set LEASEHOLD_FILES_QUARANTINE = 30 * 86400."
-            yield _Finding("I001", None, messages.NO_QUARANTINE(_files.outbox_of(alias).kind), hint, checks.INFO)
     if _files.delays and apps.is_installed("django_cleanup"):
-        yield _Finding("W003", None, messages.DJANGO_CLEANUP(), "Remove it from INSTALLED_APPS.")
+        yield _Finding("W003", None, messages.DJANGO_CLEANUP(), "Remove it from INSTALLED_APPS.", checks.ERROR)
     if _files.delays and django.VERSION[:2] not in TESTED:
-        hint = "Upgrade Leasehold, or switch the quarantine on and watch report_files."
+        hint = "Upgrade Leasehold, or watch report_files."
         yield _Finding("W004", None, messages.DJANGO_UNTESTED(django.__version__), hint)
 
 
 def _of_a_field(field: Any) -> Iterator[_Finding]:
     is_picked = field.has_default() and callable(field.default)
-    if is_picked and (level := _level_of("LEASEHOLD_FILES_KEEP", field.get_default)):
-        yield _Finding("W005", field, messages.DEFAULT_NOT_KEPT(), "List them in LEASEHOLD_FILES_KEEP.", level)
+    if is_picked and not _is_covered("LEASEHOLD_FILES_KEEP", field.get_default):
+        yield _Finding("W005", field, messages.DEFAULT_NOT_KEPT(), "List them in LEASEHOLD_FILES_KEEP.")
     deletion_hooks = () if _files.intercepts() else _run_at_a_deletion(field.model)
     for function in filter(_calls_a_storage, deletion_hooks):
-        if level := _level_of("LEASEHOLD_FILES_ROUTE", lambda: field.generate_filename(field.model(), "a.png")):
+        if not _is_covered("LEASEHOLD_FILES_ROUTE", lambda: field.generate_filename(field.model(), "a.png")):
             text = messages.DELETES_AT_ONCE(f"{function.__module__}.{function.__qualname__}")
-            yield _Finding("W006", field, text, "Set LEASEHOLD_FILES_INTERCEPT = True.", level)
+            yield _Finding("W006", field, text, "Set LEASEHOLD_FILES_INTERCEPT = True.")
     if _picks_its_storage(field):
         hint = "Name them: register(Model, storages=[...])."
-        yield _Finding("I002", field, messages.STORAGE_BY_ROW(), hint, checks.INFO)
+        yield _Finding("I002", field, messages.STORAGE_BY_ROW(), hint)
     deleting = {base for base in field.attr_class.__mro__ if "delete" in vars(base)}
     if deleting - {FieldFile, ImageFieldFile} and not file_deleted.has_listeners():
         hint = "Delete them in a receiver of leasehold.django.file_deleted."
@@ -109,15 +123,15 @@ def _assigns_storage(function: Any) -> bool:
     return any(step.opname == "STORE_ATTR" and step.argval == "storage" for step in dis.Bytecode(code))
 
 
-def _level_of(setting: str, find_name: Callable[[], object]) -> int:
-    """Returns the finding's level, or 0 if the setting's patterns cover a name of this field."""
+def _is_covered(setting: str, find_name: Callable[[], object]) -> bool:
+    """Whether the setting's patterns cover a name of this field."""
     if not getattr(settings, setting, ()):
-        return int(checks.WARNING)
+        return False
     try:
         name = find_name()
     except Exception:  # The user's function may need a saved row, or a table that is not there yet.
-        return 0
-    return 0 if not name or _files.matcher(setting)(str(name)) else int(checks.INFO)
+        return True
+    return not name or _files.matcher(setting)(str(name))
 
 
 def _belongs_to_project(model: Any) -> bool:

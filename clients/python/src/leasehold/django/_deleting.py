@@ -7,21 +7,17 @@ from django.conf import settings
 from django.core.exceptions import SuspiciousFileOperation
 from django.db import DEFAULT_DB_ALIAS, connections, models, router
 from django.db.backends.utils import split_identifier
-from django.dispatch import Signal
 
 from .._deleter import Deleter
 from .._files.columns import Column, Columns, Use
 from .._files.spool import pages
 from .._files.store import Store
-from . import _files, _static, _unwatched
+from . import _checks, _files, _static, _unwatched
 from ._names import Names
+from ._signals import file_deleted
 from ._storages import Archived, Storages, by_storage, locate
 
-_STRICT_SETTINGS = "LEASEHOLD_FILES_COLUMNS", "LEASEHOLD_FILES_IGNORE", "LEASEHOLD_FILES_ROUTE"
 _VALUES_PER_PAGE = 1000
-
-file_deleted = Signal()
-"""The worker sends it after each deletion, at least once, with `storage` and `name`."""
 
 
 def deleter(database: str = DEFAULT_DB_ALIAS) -> Deleter:
@@ -31,7 +27,7 @@ def deleter(database: str = DEFAULT_DB_ALIAS) -> Deleter:
         Storages(),
         database=database,
         permanent=(_files.BadKey, SuspiciousFileOperation, Archived),
-        quarantine=getattr(settings, "LEASEHOLD_FILES_QUARANTINE", None),
+        quarantine=_files.quarantine_s(),
         after=_announce,
     )
 
@@ -53,9 +49,9 @@ class _ModelColumns(Columns):
         keep = getattr(settings, "LEASEHOLD_FILES_KEEP", ())
         ignore = getattr(settings, "LEASEHOLD_FILES_IGNORE", ())
         super().__init__(*getattr(settings, "LEASEHOLD_FILES_COLUMNS", ()), keep=keep, ignore=ignore)
-        has_quarantine = getattr(settings, "LEASEHOLD_FILES_QUARANTINE", None) is not None
-        is_strict = has_quarantine or any(getattr(settings, name, None) for name in _STRICT_SETTINGS)
-        self._scope = self._scope._replace(is_strict=is_strict)
+
+    def _require_ready(self) -> None:
+        _checks.require_answers()
 
     def _named_in_code(self, keys: list[str]) -> dict[str, str]:
         used: dict[str, str] = {}
@@ -87,7 +83,7 @@ class _ModelColumns(Columns):
         """A declared column does not tell its storage, so with several its names are only possible keys of each."""
         watched = _files.watched()
         for use in super()._uses(db):
-            if use.type in ("text", "foreign", "unchecked"):
+            if use.type in ("text", "foreign"):
                 yield use
             else:
                 use_type = use.type if len(watched) == 1 else "possible key"
@@ -190,10 +186,8 @@ def _translate(names: Iterable[str], storage: Any, other: Any) -> dict[str, str]
     return {ours: theirs for theirs, ours in _files.names_in(other, storage, names).items()}
 
 
-def _as_keys(uses: list[Use], storage: Any, watched: dict[str, Any]) -> Iterator[Use]:
+def _as_keys(rows: list[Use], storage: Any, watched: dict[str, Any]) -> Iterator[Use]:
     """Turns the names in a field of this storage into keys of each watched storage that may have their files."""
-    yield from (use for use in uses if use.type == "unchecked")
-    rows = [use for use in uses if use.type != "unchecked"]
     if not all(_files.is_same(storage, other) for other in watched.values()):
         names = Names(storage)
         rows = [

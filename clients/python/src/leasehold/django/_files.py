@@ -21,6 +21,7 @@ from django.utils.functional import LazyObject, empty
 
 from .. import _backend
 from .._db import outbox
+from .._files.store import QUARANTINE_S
 from .._link.kafka import log
 from .._outbox import Outbox
 
@@ -32,7 +33,6 @@ delays: dict[Any, float] = {}
 picked: dict[Any, list[Any]] = {}
 """For each field that picks its storage by row, the further storages that `register` got."""
 _installed: set[tuple[object, ...]] = set()
-_with_fate_table: set[tuple[object, ...]] = set()
 _migrating = threading.Event()
 
 
@@ -93,16 +93,6 @@ def is_ready(alias: str) -> bool:
     return True
 
 
-def has_fate_table(alias: str) -> bool:
-    """An outbox from before version 3 has none."""
-    if _backend.current.outboxes is not None:
-        return True
-    address = _address_of(alias)
-    if address not in _with_fate_table and outbox.current().remembers(connections[alias]):
-        _with_fate_table.add(address)
-    return address in _with_fate_table
-
-
 def _address_of(alias: str) -> tuple[object, ...]:
     return tuple(map(connections[alias].settings_dict.get, ("ENGINE", "HOST", "PORT", "NAME")))
 
@@ -110,7 +100,6 @@ def _address_of(alias: str) -> tuple[object, ...]:
 def begin_migrations(**_: object) -> None:
     """A migration may be building a new database under a known name."""
     _installed.clear()
-    _with_fate_table.clear()
     _migrating.set()
 
 
@@ -212,6 +201,11 @@ def prefix_of_field(field: Any) -> str:
 def watched() -> dict[str, Any]:
     """The storages of the registered fields, by the prefix of their keys."""
     return {prefix_of(storage): storage for storage in map(storage_in, delays)}
+
+
+def quarantine_s() -> float | None:
+    """It is None only if the project has chosen to delete without a quarantine."""
+    return getattr(settings, "LEASEHOLD_FILES_QUARANTINE", QUARANTINE_S)
 
 
 def intercepts() -> bool:

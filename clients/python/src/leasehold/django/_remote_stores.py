@@ -1,6 +1,7 @@
 """The stores for storages that are not folders. No cloud library is imported, because all of them are optional."""
 
 import contextlib
+import io
 import json
 import shutil
 import tempfile
@@ -43,7 +44,8 @@ class GenericStore(Store):
         self.delete(source)
 
     def put_probe(self, key: str) -> None:
-        self._save(key, ContentFile(b"A test of Leasehold's quarantine."))
+        if not key.startswith(QUARANTINE) or not self.exists(key):  # The storage would rename a second mark.
+            self._save(key, ContentFile(b"A test of Leasehold's quarantine."))
 
     def objects(self, folder: str) -> Iterator[Listed]:
         folders = [folder]
@@ -115,6 +117,12 @@ class AzureStore(_BucketStore):
             content.seek(0)
             client.upload_blob(self._path(target), content, overwrite=True, **kept)
         self.delete(source)
+
+    def put_probe(self, key: str) -> None:
+        if key.startswith(QUARANTINE):
+            self._storage.client.upload_blob(self._path(key), io.BytesIO(), overwrite=True)
+        else:
+            super().put_probe(key)
 
     def objects(self, folder: str) -> Iterator[Listed]:
         yield from self._list(folder)

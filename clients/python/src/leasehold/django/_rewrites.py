@@ -3,7 +3,6 @@
 from collections.abc import Callable
 from typing import Any
 
-from django.conf import settings
 from django.db import connections, transaction
 
 from .._files.quarantine import PURGE, Quarantine
@@ -28,7 +27,7 @@ def rewrite(deletion: Deletion, save: Callable[[], Any]) -> Any:
     old_copy = Quarantine(store).new_place(deletion.name)
     db = connections[deletion.alias]
     outbox = _files.outbox_of(deletion.alias)
-    quarantine_s = getattr(settings, "LEASEHOLD_FILES_QUARANTINE", None)
+    quarantine_s = _files.quarantine_s()
 
     @directly()
     def bring_back() -> None:

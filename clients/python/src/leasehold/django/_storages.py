@@ -123,6 +123,10 @@ class Storages(Store):
     def _prefixes(self) -> list[str]:
         return sorted(_files.watched())
 
+    def _prefixes_of(self, keys: list[str]) -> list[str]:
+        """Leaves out a key without a storage, which its deletion reports."""
+        return sorted({self._prefix_of(key) for _, known in by_storage(keys) for key in known.values()})
+
     def _prefix_of(self, key: str) -> str:
         return key[: key.find(":") + 1]
 

@@ -72,9 +72,6 @@ class Outboxes:
     def confirm(self, connection: sql.Connection, kind: str, keys: list[str], seconds: float) -> list[str]:
         raise AssertionError("the kit holds no locks, so it has no need to put them off")
 
-    def remembers(self, connection: sql.Connection) -> bool:
-        return True
-
     def has_fate(self, _connection: sql.Connection, kind: str, key: str, /) -> bool:
         return (kind, key) in self.fates
 

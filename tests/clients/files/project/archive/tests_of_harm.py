@@ -17,7 +17,8 @@ from django.test.utils import CaptureQueriesContext
 import leasehold
 from archive.models import Comment, Document, Link, Scan
 from archive.tests import TABLE, Stage, on_a_server, query, stored, upload
-from leasehold.django import _files, file_deleted
+from leasehold.django import _files, deleter, file_deleted
+from leasehold.testing import Kit
 
 
 def at_once(*transactions):
@@ -134,7 +135,7 @@ class WithoutADatabase(SimpleTestCase):
 
     def warnings(self):
         found = {one.id.removeprefix("leasehold.") for one in checks.run_checks() if one.id.startswith("leasehold")}
-        return found - {"W001", "W002", "I001"}
+        return found - {"W001", "W002"}
 
     def test_an_untested_django_is_named(self):
         with mock.patch.object(django, "VERSION", (9, 0, 0, "final", 0)):
@@ -158,7 +159,7 @@ class WithoutADatabase(SimpleTestCase):
         field = Scan._meta.get_field("file")
         with mock.patch.multiple(field, default=lambda: "one.png", _get_default=lambda: "one.png", upload_to="scans"):
             with override_settings(LEASEHOLD_FILES_KEEP=["placeholders/*"], LEASEHOLD_FILES_ROUTE=["documents/*"]):
-                self.assertEqual(self.levels("W005") + self.levels("W006"), [checks.INFO] * 2)
+                self.assertEqual(self.levels("W005") + self.levels("W006"), [checks.WARNING] * 2)
             with override_settings(LEASEHOLD_FILES_KEEP=["one.png"], LEASEHOLD_FILES_ROUTE=["scans/*"]):
                 self.assertEqual(self.warnings(), set())
 
@@ -167,14 +168,26 @@ class WithoutADatabase(SimpleTestCase):
         with mock.patch("archive.models.__file__", "/usr/lib/site-packages/archive/models.py"):
             self.assertEqual(self.levels("W001"), [])
 
-    @override_settings(LEASEHOLD_FILES_QUARANTINE=None)
     def test_a_check_is_silenced_with_a_reason(self):
-        self.assertEqual(self.levels("I001"), [checks.INFO] * (connection.vendor != "sqlite"))
-        reasons = {"no_quarantine": "the bucket has versions", "column_not_indexed archive.Link.file": "ten rows"}
+        reasons = {"column_not_indexed archive.Link.file": "ten rows"}
         with override_settings(LEASEHOLD_SILENCED=reasons):
-            self.assertEqual(self.levels("I001") + self.levels("W001"), [])
-        with override_settings(LEASEHOLD_SILENCED=["no_quarantine"]), self.assertRaisesRegex(Exception, "a reason"):
+            self.assertEqual(self.levels("W001"), [])
+        with (
+            override_settings(LEASEHOLD_SILENCED=["column_not_indexed"]),
+            self.assertRaisesRegex(Exception, "a reason"),
+        ):
             checks.run_checks()
+
+    def test_an_open_question_keeps_the_worker_from_starting(self):
+        with mock.patch.object(Scan._meta.get_field("file"), "default", lambda: "one.png"), Kit() as kit:
+            with self.assertRaisesRegex(leasehold.LeaseError, '"default_not_kept archive.Scan.file": "REASON"'):
+                kit.client.worker("files", deleter())
+            with override_settings(LEASEHOLD_SILENCED={"default_not_kept archive.Scan.file": "it picks one file"}):
+                kit.client.worker("files", deleter()).close()
+
+    def test_django_cleanup_is_an_error(self):
+        with mock.patch("django.apps.apps.is_installed", lambda name: name == "django_cleanup"):
+            self.assertEqual(self.levels("W003"), [checks.ERROR])
 
     def test_a_receiver_that_deletes_is_named(self):
         def audit(instance, **_):

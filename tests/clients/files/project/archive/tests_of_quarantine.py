@@ -9,6 +9,7 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
+from django.conf import settings
 from django.core import checks
 from django.core.files.storage import default_storage
 from django.core.management import CommandError, call_command
@@ -118,11 +119,12 @@ class Quarantine(TransactionTestCase):
         lines, said = report("no\n")
         folders = {name: "your application uploads" in text for sort, name, _, text in lines if sort == "folder"}
         self.assertEqual(folders, {"backup/": False, "papers/": True, "staging/": False})
-        self.assertRegex(said, r"(?s)read all 9 objects.*folder\tbackup/.*Queue 4 files")
+        self.assertRegex(said, r"(?s)read all 9 objects.*folder\tbackup/.*Queue 2 files")
         self.assertEqual((lines[-1][-1], self.work()), ("0", {}))
         self.assertNotIn("Queue", report("no\n", "--noinput")[1])
-        self.assertEqual((report("yes\n")[0][-1][-1], self.work()), ("0", {"quarantined": 4}))
-        self.assertEqual([name for name in stored() if "quarantine" not in name], sorted([*static, "used.pdf"]))
+        self.assertEqual((report("yes\n")[0][-1][-1], self.work()), ("0", {"quarantined": 2}))
+        kept = [*static, "used.pdf", "backup/c.pdf", "staging/papers/d.pdf"]
+        self.assertEqual([name for name in stored() if "quarantine" not in name], sorted(kept))
         call_command("report_files", stdout=io.StringIO(), stderr=(progress := io.StringIO()))
         self.assertEqual(progress.getvalue(), "")
 
@@ -137,6 +139,12 @@ class Quarantine(TransactionTestCase):
         with mock.patch.dict(_files.picked, clear=True):
             self.assertIn("leasehold.I002", [one.id for one in checks.run_checks()])
 
+    def test_the_quarantine_is_the_default(self):
+        with override_settings():
+            del settings.LEASEHOLD_FILES_QUARANTINE
+            Document.objects.create(file=upload("a.png")).delete()
+            self.assertEqual(self.work(), {"quarantined": 1})
+
     def test_erase(self):
         Document.objects.create(file=upload("leak.png"), preview=upload("held.png"))
         Document.objects.update(preview=None), self.work()
@@ -148,7 +156,7 @@ class Quarantine(TransactionTestCase):
 
     @unittest.skipUnless(connection.vendor == "postgresql", "MySQL hides a database that the login may not use")
     @override_settings(LEASEHOLD_FILES_QUARANTINE=None)
-    def test_an_unreadable_schema_stops_only_later_settings(self):
+    def test_an_unreadable_schema_stops_the_deletions(self):
         role = f"worker_{os.getpid()}"
         query(f"CREATE ROLE {role}; GRANT ALL ON ALL TABLES IN SCHEMA public TO {role}")
         query(f"GRANT CREATE ON SCHEMA public TO {role}")  # for the kit's table
@@ -157,13 +165,9 @@ class Quarantine(TransactionTestCase):
         self.enterContext(mock.patch.dict(connection.settings_dict["OPTIONS"], options=f"-c role={role}"))
         Document.objects.create(file=upload("used")), Document.objects.create(file=upload("unused")).delete()
         query(f"SET ROLE {role}")
-        with self.assertLogs("leasehold", "WARNING") as logged:
-            self.assertIn(("unchecked", "secret.archive_document.file"), command("report_files"))
-            self.assertEqual((self.work(), stored(), len(logged.output)), ({"deleted": 1}, ["used"], 1))
-        for setting in {"QUARANTINE": 60}, {"COLUMNS": ["archive_comment.text"]}, {"IGNORE": ["x"]}, {"ROUTE": ["x"]}:
-            with override_settings(**{f"LEASEHOLD_FILES_{name}": value for name, value in setting.items()}):
-                self.assertRaisesRegex(CommandError, "no file is deleted, because secret", command, "report_files")
+        self.assertRaisesRegex(CommandError, "no file is deleted, because secret", command, "report_files")
         with override_settings(LEASEHOLD_FILES_IGNORE=["secret.*"]):
+            self.assertEqual((self.work(), stored()), ({"deleted": 1}, ["used"]))
             self.assertEqual(command("report_files"), [("missing", "default:none.png")])
 
     @override_settings(LEASEHOLD_FILES_ROUTE=["documents/*"], LEASEHOLD_FILES_QUARANTINE=None)

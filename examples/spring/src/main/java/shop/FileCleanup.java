@@ -1,7 +1,6 @@
 package shop;
 
 import java.nio.file.Path;
-import java.time.Duration;
 import leasehold.Store;
 import leasehold.spring.FileKind;
 import org.springframework.beans.factory.annotation.Value;
@@ -14,7 +13,6 @@ class FileCleanup {
     FileKind files(@Value("${shop.files}") String folder) {
         return new FileKind("files")
                 .store(Store.of(Path.of(folder)))
-                .quarantine(Duration.ofDays(30))
                 .keep("placeholders/*");
     }
 }

@@ -19,6 +19,7 @@ import java.util.stream.Collectors;
 import leasehold.internal.files.DeleterContext;
 import leasehold.internal.files.Fate;
 import leasehold.internal.files.OutageDetector;
+import leasehold.internal.files.PurgeSearch;
 import leasehold.internal.files.Quarantine;
 import leasehold.internal.files.Successors;
 import leasehold.internal.files.Usage;
@@ -54,7 +55,8 @@ final class BatchDeletion {
     private final Set<String> begun = new HashSet<>();
     private final Map<String, List<String>> successors = new HashMap<>();
     private final Map<String, Fate> fates = new HashMap<>();
-    private boolean hasFateTable;
+    /** The purges whose files an undeclared column may need, each with its reason. */
+    private final Map<String, String> postponed = new HashMap<>();
     /** It is null if the Deleter has no store. */
     private DeleterContext context;
 
@@ -77,6 +79,7 @@ final class BatchDeletion {
         requireWorkingStore();
         if (options.store != null) {
             context = engine.batchContext(lease.client, kind, keys);
+            searchBeforePurges();
         }
         engine.inTransaction(lease.client, lease, connection -> {
             checkKeys(connection);
@@ -84,7 +87,7 @@ final class BatchDeletion {
             readSuccessors(connection);
         });
         Pause pause = processAll();
-        if (hasFateTable && !fates.isEmpty()) {
+        if (!fates.isEmpty()) {
             engine.inTransaction(lease.client, lease, this::recordFates);
         }
         if (pause != null) {
@@ -108,12 +111,25 @@ final class BatchDeletion {
         throw Reason.parse(fault).toException(); // Dead items raise an alert even if the kind has no brake.
     }
 
+    private void searchBeforePurges() throws Exception {
+        if (!options.hasQuarantine() || purges.isEmpty()) {
+            return;
+        }
+        Map<String, String> found;
+        if (lease.client.backend.isInProcess()) { // In the test kit, a month passes at once.
+            found = PurgeSearch.run(context, purges, batch::check);
+        } else {
+            found = engine.purgeSearch.recent(context, purges, batch::check);
+        }
+        for (Map.Entry<String, String> file : found.entrySet()) {
+            if (!engine.quarantine.copiesOf(file.getKey()).isEmpty()) {
+                postponed.put(file.getKey(), file.getValue());
+            }
+        }
+    }
+
     private void checkKeys(Connection connection) throws Exception {
         sent.addAll(table.lockSent(connection, kind, OutboxTable.ordered(keys)));
-        hasFateTable = table.remembers(connection);
-        if (options.hasQuarantine() && !hasFateTable) {
-            throw Messages.OUTBOX_TOO_OLD.reason().toException();
-        }
         used.putAll(findUsed(connection, OutboxTable.ordered(sent)));
     }
 
@@ -136,6 +152,7 @@ final class BatchDeletion {
         Set<String> deletedForGood = new HashSet<>(begun);
         if (options.hasQuarantine()) {
             deletedForGood.retainAll(purges);
+            deletedForGood.removeAll(postponed.keySet());
         }
         if (!deletedForGood.isEmpty()) {
             options.forget.forget(connection, OutboxTable.ordered(deletedForGood));
@@ -143,7 +160,7 @@ final class BatchDeletion {
     }
 
     private void readSuccessors(Connection connection) throws SQLException {
-        if (!begun.isEmpty() && hasFateTable && options.store != null) {
+        if (!begun.isEmpty() && options.store != null) {
             successors.putAll(table.successors(connection, kind, List.copyOf(begun)));
         }
     }
@@ -241,6 +258,9 @@ final class BatchDeletion {
         if (kept != null) {
             return kept;
         }
+        if (postponed.containsKey(key)) {
+            return Fate.postponed(postponed.get(key));
+        }
         Fate fate = remove(key);
         if (fate.name().equals("deleted")) {
             callAfter(entry);
@@ -303,7 +323,7 @@ final class BatchDeletion {
             if (!engine.hasLoggedLostFile.getAndSet(true)) {
                 Link.LOG.warn("{}: {}", label, fate.reason());
             }
-        } else if (fate.successor() != null) {
+        } else if (fate.successor() != null || fate.isPostponed()) {
             Link.LOG.warn("{} is kept: {}", label, fate.reason());
         } else if (List.of("kept", "restored").contains(fate.name())) {
             Link.LOG.info("{} is {}: {}", label, fate.name(), Objects.toString(fate.reason(), "it is in use"));
@@ -329,6 +349,10 @@ final class BatchDeletion {
         List<String> toPurge = keysWith(Fate::needsPurge);
         if (!toPurge.isEmpty()) {
             table.store(connection, kind, toPurge, Quarantine.PURGE, options.quarantine);
+        }
+        List<String> toSearchAgain = keysWith(Fate::isPostponed);
+        if (!toSearchAgain.isEmpty()) {
+            table.store(connection, kind, toSearchAgain, Quarantine.PURGE, engine.purgeSearch.recheckDelay());
         }
         List<String> inDoubt = keysWith(fate -> fate.successor() != null);
         if (!inDoubt.isEmpty()) {

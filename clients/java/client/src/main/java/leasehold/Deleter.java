@@ -13,6 +13,7 @@ import leasehold.annotation.Nullable;
 import leasehold.internal.files.Erasure;
 import leasehold.internal.files.Report;
 import leasehold.internal.files.Restore;
+import leasehold.internal.link.Link;
 
 /**
  * A handler of batches that checks each key of an {@link Outbox} again before it deletes its object. A key in use is
@@ -34,12 +35,15 @@ public final class Deleter implements Handler<Batch, Exception> {
     private final DeleterOptions options;
     private final DeleterEngine engine;
 
-    /** {@code delete} is called after the check has committed, and must accept a missing object. */
+    /**
+     * {@code delete} is called after the check has committed, and must accept a missing object. A function cannot keep
+     * a quarantine, so this Deleter needs {@link #withoutQuarantine}.
+     */
     public Deleter(InUse inUse, Handler<String, Exception> delete) {
         this(new DeleterOptions(inUse, delete, null));
     }
 
-    /** With a store, a Deleter can also have a quarantine, and can report, restore and erase. */
+    /** With a store, a Deleter has a quarantine of 30 days, and can report, restore and erase. */
     public Deleter(InUse inUse, Store store) {
         this(new DeleterOptions(inUse, store::delete, store));
     }
@@ -70,6 +74,22 @@ public final class Deleter implements Handler<Batch, Exception> {
         return with(changed -> changed.quarantine = Outbox.checkDelay(period));
     }
 
+    /** An unused file is deleted for good after its first check, even if an undeclared column names it. */
+    public Deleter withoutQuarantine() {
+        return with(changed -> changed.quarantine = null);
+    }
+
+    /**
+     * A file is not purged while any column names it. These are the patterns of the schema.table.column whose rows need
+     * no file, for a check function of your own. {@link FileColumns#ignore} does the same for declared columns.
+     */
+    public Deleter ignore(String... patterns) {
+        if (options.inUse instanceof FileColumns) {
+            throw new IllegalStateException("call ignore on the FileColumns, which also decide what is checked");
+        }
+        return with(changed -> changed.declared = changed.declared.ignore(patterns));
+    }
+
     /** Sets a hook that follows each deletion, at least once. */
     public Deleter after(Handler<String, Exception> hook) {
         return with(changed -> changed.after = hook);
@@ -93,7 +113,7 @@ public final class Deleter implements Handler<Batch, Exception> {
 
     /** Deletes this file with its copies and versions now, even if it is in use, and records who asked and why. */
     public Finding erase(Leasehold client, String kind, String key, String actor, String reason) throws Exception {
-        return new Erasure(engine.context(client, kind), key).run(actor, reason, options.after);
+        return new Erasure(engine.ownersContext(client, kind), key).run(actor, reason, options.after);
     }
 
     /** Tests the store as a worker does before its first deletion. Logs and returns what is wrong with it. */
@@ -103,15 +123,29 @@ public final class Deleter implements Handler<Batch, Exception> {
 
     /** Brings these files back from the quarantine, and all that are in use. */
     public List<Finding> restore(Leasehold client, String kind, Collection<String> keys) throws Exception {
-        return new Restore(engine.context(client, kind)).run(keys);
+        return new Restore(engine.ownersContext(client, kind)).run(keys);
     }
 
-    boolean hasQuarantine() {
-        return options.hasQuarantine();
+    /** Makes this database the store's owner, as after a move. If it shares the store, the present owners remain. */
+    public void claimStore(Leasehold client, String kind, boolean shares) throws Exception {
+        engine.owners.claim(engine.context(client, kind).place(), shares);
+    }
+
+    /** Tests and marks the store when a worker starts. A store that is slow to answer must not delay that start. */
+    void start(Leasehold client, String kind) {
+        options.requireStoreForQuarantine();
+        Link.daemon("leasehold-store-test", () -> {
+            try {
+                testStore(client, kind);
+            } catch (Exception error) {
+                Link.LOG.warn("{}: the store is tested later, because of this error: {}", kind, error.toString());
+            }
+        }).start();
     }
 
     @Override
     public void handle(Batch batch) throws Exception {
+        options.requireStoreForQuarantine();
         new BatchDeletion(engine, batch).run();
     }
 

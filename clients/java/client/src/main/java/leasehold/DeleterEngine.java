@@ -9,10 +9,13 @@ import leasehold.internal.files.DeleterContext;
 import leasehold.internal.files.EarlyRestore;
 import leasehold.internal.files.OutageDetector;
 import leasehold.internal.files.OutboxDatabase;
+import leasehold.internal.files.PurgeSearch;
 import leasehold.internal.files.Quarantine;
 import leasehold.internal.files.References;
 import leasehold.internal.files.StoreCheck;
+import leasehold.internal.files.StoreOwners;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Reason;
 
 /** The state that a Deleter's threads share from one batch to the next. */
 final class DeleterEngine {
@@ -22,6 +25,9 @@ final class DeleterEngine {
     final OutageDetector outages = new OutageDetector();
     final EarlyRestore earlyRestore = new EarlyRestore();
     final AtomicBoolean hasLoggedLostFile = new AtomicBoolean();
+    /** It is null without a quarantine. */
+    final PurgeSearch purgeSearch;
+    final StoreOwners owners;
     private final StoreCheck storeCheck;
     private final AliasCache aliasCache;
 
@@ -29,6 +35,8 @@ final class DeleterEngine {
         this.options = options;
         quarantine = new Quarantine(options.store);
         storeCheck = new StoreCheck(quarantine, options.hasQuarantine());
+        owners = new StoreOwners(quarantine, options.hasQuarantine());
+        purgeSearch = options.hasQuarantine() ? new PurgeSearch(options.quarantine) : null;
         aliasCache = new AliasCache(options.quarantine);
     }
 
@@ -54,11 +62,27 @@ final class DeleterEngine {
         if (options.store == null || client.backend.isInProcess()) {
             return null;
         }
-        String fault = storeCheck.fault(dueKeys, context(client, kind));
+        DeleterContext context = context(client, kind);
+        String fault = storeCheck.fault(dueKeys, context);
+        if (fault == null && !owners.isConfirmed()) {
+            fault = owners.fault(context.applicant(client.backend.installation()), storeCheck.hasPassed());
+        }
         if (fault != null) {
             Link.LOG.error("{}: {}", kind, fault);
         }
         return fault;
+    }
+
+    /** Returns the context for a command that changes the store, unless the store belongs to another database. */
+    DeleterContext ownersContext(Leasehold client, String kind) throws Exception {
+        DeleterContext context = context(client, kind);
+        if (!client.backend.isInProcess()) {
+            String fault = owners.fault(context.applicant(null), false);
+            if (fault != null) {
+                throw Reason.parse(fault).toException();
+            }
+        }
+        return context;
     }
 
     /** If the lease is not null, the transaction commits only while the lease is held. */
@@ -70,7 +94,7 @@ final class DeleterEngine {
     }
 
     private References references() {
-        FileColumns declared = options.inUse instanceof FileColumns columns ? columns : new FileColumns();
+        FileColumns declared = options.declared;
         return new References(options.inUse, declared.columns, declared.scope, declared::namedInCode);
     }
 

@@ -27,7 +27,7 @@ public final class FileColumns implements Deleter.InUse {
     private final Map<String, Pattern> kept;
 
     public FileColumns() {
-        this(List.of(), Map.of(), new Scope(List.of(), true));
+        this(List.of(), Map.of(), new Scope(List.of()));
     }
 
     private FileColumns(List<Column> columns, Map<String, Pattern> kept, Scope scope) {
@@ -75,21 +75,16 @@ public final class FileColumns implements Deleter.InUse {
 
     /**
      * Adds patterns of the schema.table.column whose rows need no file, such as backup.*. They never apply to an added
-     * column in the connection's own schema.
+     * column in the connection's own schema. To leave one out in another schema, a pattern must name that schema.
      */
     public FileColumns ignore(String... patterns) {
-        var all = Stream.concat(scope.ignore().stream(), Stream.of(patterns).map(Scope::glob)).toList();
-        return with(new Scope(all, scope.isStrict()));
+        List<String> all = Stream.concat(scope.ignore().stream(), Stream.of(patterns)).toList();
+        return new FileColumns(columns, kept, new Scope(all));
     }
 
     /** Adds a column. Only framework integrations call this. */
     public FileColumns with(Column column) {
         return new FileColumns(Stream.concat(columns.stream(), Stream.of(column)).toList(), kept, scope);
-    }
-
-    /** Replaces the scope. Only framework integrations call this. */
-    public FileColumns with(Scope other) {
-        return new FileColumns(columns, kept, other);
     }
 
     /** Returns the pattern of {@link #keep} that the key matches. */

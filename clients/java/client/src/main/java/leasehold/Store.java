@@ -28,7 +28,7 @@ public interface Store {
     /** Passes on each object under the folder, which is "" or ends with /. */
     void list(String folder, Consumer<Listed> each) throws Exception;
 
-    /** Creates a small object, with which a worker tests the quarantine before it moves a real file. Optional. */
+    /** Creates a small object, with which a worker tests the quarantine and marks the store as its own. Optional. */
     default void putProbe(String key) throws Exception {
         throw new UnsupportedOperationException();
     }

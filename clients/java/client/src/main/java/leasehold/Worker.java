@@ -73,11 +73,9 @@ public final class Worker implements AutoCloseable {
     }
 
     /** For {@code leasectl doctor}, and so not in a test kit. */
-    void declare(Deleter deleter) {
+    void declareDeleter() {
         if (!client.backend.isInProcess()) {
-            var data = Wire.object().put("code", "deleter");
-            link.tell(kind, "report", "deleter",
-                    deleter.hasQuarantine() ? data : data.put("reason", Messages.NO_QUARANTINE.of(kind)));
+            link.tell(kind, "report", "deleter", Wire.object().put("code", "deleter"));
         }
     }
 

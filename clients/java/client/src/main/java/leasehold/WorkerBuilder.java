@@ -80,9 +80,12 @@ public final class WorkerBuilder {
 
     /** The handler gets all the items of a bundle at once. */
     public Worker startBatches(Handler<Batch, Exception> handler) {
-        var worker = new Worker(this, false, item -> new Batch(item).handle(handler));
         if (handler instanceof Deleter deleter) {
-            worker.declare(deleter);
+            deleter.start(client, kind);
+        }
+        var worker = new Worker(this, false, item -> new Batch(item).handle(handler));
+        if (handler instanceof Deleter) {
+            worker.declareDeleter();
         }
         return worker;
     }

@@ -84,11 +84,6 @@ final class MemoryOutbox extends OutboxTable {
     }
 
     @Override
-    public boolean remembers(Connection connection) {
-        return true;
-    }
-
-    @Override
     public boolean hasFate(Connection connection, String kind, String key) {
         synchronized (backend) {
             return fates.containsKey(kind + "/" + key);

@@ -10,10 +10,8 @@ import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.UUID;
 import leasehold.internal.files.Catalog.TableColumn;
 import leasehold.internal.files.DeleterContext;
-import leasehold.internal.files.Scope;
 import leasehold.internal.files.UndeclaredColumns;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -72,17 +70,6 @@ class FileColumnsTest extends FileFixture {
         site.useAll("https://cdn.example/a https://old.example/b logo <c>");
         DeleterContext context = site.context(URLS.containing("document.body").keep("logo"), site.store);
         assertEquals(Set.of("a"), Set.copyOf(context.sample()));
-    }
-
-    @Test
-    void aColumnThatIsSkippedIsLoggedOnce() {
-        var hidden = new TableColumn(UUID.randomUUID() + ".note.text", "note", "text", "it is hidden", false);
-        var scope = new Scope(List.of(), false);
-        try (var log = new Log()) {
-            scope.select("note.text", List.of(NOTES, hidden));
-            scope.select("note.text", List.of(NOTES, hidden));
-            assertEquals(1, log.count(hidden.label()));
-        }
     }
 
     private UndeclaredColumns search(TableColumn... columns) throws Exception {

@@ -200,11 +200,12 @@ class FileRulesTest {
 
     @TestFactory
     Stream<DynamicTest> places() {
-        return each("places", 3, row -> {
-            String said = select(row.get(0).equals("strict"), row.get(1));
-            Matcher cause = Pattern.compile("no file is deleted, because (?:this login sees )?(no column|\\w+)")
+        return each("places", 2, row -> {
+            String said = select(row.get(0));
+            Matcher cause = Pattern.compile(
+                    "no file is deleted, because (?:this login sees )?(no column|the ignore pattern|\\w+)")
                     .matcher(said);
-            assertEquals(row.get(2), cause.lookingAt() ? "stopped by " + cause.group(1) : said.replace(".t.c", ""));
+            assertEquals(row.get(1), cause.lookingAt() ? "stopped by " + cause.group(1) : said.replace(".t.c", ""));
         });
     }
 
@@ -244,13 +245,13 @@ class FileRulesTest {
         return sieve.find(text).contains(Mentions.stemOf(name));
     }
 
-    private static String select(boolean isStrict, String schemas) {
+    private static String select(String schemas) {
         List<TableColumn> found = Stream.of(schemas.split(" ")).map(one -> new TableColumn(
                 one.replace("!", "") + ".t.c", "", "", one.endsWith("!") ? "hidden" : null, one.startsWith("own")))
                 .toList();
         try {
-            return new Scope(List.of(Scope.glob("backup.*"), Scope.glob("own.*")), isStrict).select("t.c", found)
-                    .stream().filter(place -> place.obstacle() == null).map(TableColumn::label)
+            return new Scope(List.of("backup.*", "own.*", "old*")).select("t.c", found)
+                    .stream().map(TableColumn::label)
                     .collect(Collectors.joining(" "));
         } catch (LeaseException refusal) {
             return refusal.getMessage();
@@ -281,7 +282,7 @@ class FileRulesTest {
                 kit.client().outbox("files").enqueue(connection, KEY, payload, Duration.ZERO);
             }
             String state = kit.handleBatch(kit.item("files", KEY, payload),
-                    quarantine.equals("off") ? deleter : deleter.quarantine(Duration.ofDays(30)));
+                    quarantine.equals("off") ? deleter.withoutQuarantine() : deleter.quarantine(Duration.ofDays(30)));
             if (events.contains("after") && !state.equals("finished")) {
                 events.add("retry");
             }

@@ -98,7 +98,9 @@ final class FileSite implements AutoCloseable {
 
     /** Returns what a worker without a quarantine works with. */
     DeleterContext context(FileColumns columns, Store files) {
-        return new DeleterEngine(new DeleterOptions(columns, files::delete, files)).context(client, "files");
+        var options = new DeleterOptions(columns, files::delete, files);
+        options.quarantine = null;
+        return new DeleterEngine(options).context(client, "files");
     }
 
     /** Returns the keys that the columns name. */

@@ -198,7 +198,7 @@ class FileStoresTest extends FileFixture {
 
     @Test
     void aWorkerThatMayOnlyDeleteRemovesAReplacedFile() throws Exception {
-        site.deleter = new Deleter(FileSite.COLUMNS, deletingOnly(new ArrayList<>()));
+        site.deleter = new Deleter(FileSite.COLUMNS, deletingOnly(new ArrayList<>())).withoutQuarantine();
         site.put("old new");
         site.use("new");
         site.rename("old", "new");

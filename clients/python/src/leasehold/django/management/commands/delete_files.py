@@ -23,7 +23,6 @@ class Command(FileCommand):
         client_options = getattr(settings, "LEASEHOLD_CLIENT", {})
         try:
             require_enabled(client_options.get("enabled"))
-            handler._test_store(kind)
             with Client(**client_options) as client:
                 worker = client.worker(kind, handler, concurrency=options["concurrency"])
                 worker.serve(until_idle=options["until_idle"])

@@ -9,7 +9,7 @@ from django.conf import settings
 from django.core.management import BaseCommand, CommandError
 from django.utils.module_loading import import_string
 
-from leasehold import Client, Deleter, LeaseError
+from leasehold import Client, LeaseError
 from leasehold._link.disabled import require_enabled
 from leasehold._worker import serve_all
 from leasehold.django import _files, deleter
@@ -38,9 +38,6 @@ class Command(BaseCommand):  # type: ignore[misc]
         client_options = getattr(settings, "LEASEHOLD_CLIENT", {})
         try:
             require_enabled(client_options.get("enabled"))
-            for kind, one in chosen.items():
-                if isinstance(one, Deleter):
-                    one._test_store(kind)
             with Client(**client_options) as client:
                 workers = [client.worker(kind, one, concurrency=threads) for kind, one in chosen.items()]
                 self.stdout.write(f"serving {', '.join(chosen)}")

@@ -23,7 +23,7 @@ import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.env.Environment;
 
 /**
- * The report, the restore or the erasure that {@code leasehold.files.command} asks for. It runs before the web server,
+ * The report, restore, erasure or claim that {@code leasehold.files.command} asks for. It runs before the web server,
  * schedulers and workers have started, and then ends the process.
  */
 record FileCommand(Environment properties) {
@@ -61,11 +61,16 @@ record FileCommand(Environment properties) {
             report(client, deleter, delay);
             return true;
         }
+        if (command.equals("claim")) {
+            deleter.claimStore(client, kind(), properties.getProperty(PREFIX + "share", Boolean.class, false));
+            System.out.println(Messages.STORE_CLAIMED.of());
+            return true;
+        }
         List<Finding> findings = switch (command) {
             case "restore" -> restore(client, deleter);
             case "erase" -> erase(client, deleter);
             default -> throw new LeaseException(
-                    PREFIX + "command must be report, restore or erase, not '" + command + "'");
+                    PREFIX + "command must be report, restore, erase or claim, not '" + command + "'");
         };
         return findings.stream().noneMatch(finding -> finding.type().equals("failed"));
     }

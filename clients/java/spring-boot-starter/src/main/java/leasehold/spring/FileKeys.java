@@ -60,7 +60,6 @@ final class FileKeys {
     private final AtomicBoolean hasWarned = new AtomicBoolean();
     private final AtomicLong minuteOfError = new AtomicLong(Long.MIN_VALUE);
     private volatile boolean isInstalled;
-    private volatile boolean hasFateTable;
 
     FileKeys(Leasehold client, Map<String, FileKind> settings) {
         this.client = client;
@@ -179,7 +178,7 @@ final class FileKeys {
             outbox.enqueueAll(connection, dropped.getValue(), null, dropped.getKey());
         }
         change.successors.removeIf(successor -> successor.name().equals(successor.key()));
-        if (!change.successors.isEmpty() && hasFateTable(outbox.table(), connection)) {
+        if (!change.successors.isEmpty()) {
             outbox.table().addSuccessors(connection, kind, change.successors);
         }
     }
@@ -201,12 +200,6 @@ final class FileKeys {
             }
         }
         return alreadySent;
-    }
-
-    /** An outbox from before version 3 has none. */
-    private boolean hasFateTable(OutboxTable table, Connection connection) throws SQLException {
-        hasFateTable = hasFateTable || table.remembers(connection);
-        return hasFateTable;
     }
 
     /** H2 can have no outbox. On a server, a missing outbox is a fault, but no reason to fail a user's save. */

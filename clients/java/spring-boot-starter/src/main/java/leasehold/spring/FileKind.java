@@ -9,6 +9,7 @@ import leasehold.FileColumns;
 import leasehold.Handler;
 import leasehold.Store;
 import leasehold.annotation.Nullable;
+import leasehold.internal.files.Quarantine;
 import leasehold.internal.jdbc.OutboxTable;
 
 /**
@@ -20,7 +21,8 @@ public final class FileKind {
     final List<String> held = new ArrayList<>();
     FileColumns columns = new FileColumns();
     Store store;
-    Duration quarantine;
+    /** It is null if the application has chosen to delete without a quarantine. */
+    Duration quarantine = Quarantine.DEFAULT_PERIOD;
     UnaryOperator<String> key;
     Handler<String, Exception> after = any -> { };
     int concurrency = 4;
@@ -35,9 +37,15 @@ public final class FileKind {
         return this;
     }
 
-    /** An unused file is only moved out of reach for so long. It needs a store. */
+    /** An unused file is only moved out of reach for so long. The default is 30 days. It needs a store. */
     public FileKind quarantine(Duration period) {
-        quarantine = period;
+        quarantine = Objects.requireNonNull(period, "to have no quarantine, call withoutQuarantine");
+        return this;
+    }
+
+    /** An unused file is deleted for good after its first check, even if an undeclared column names it. */
+    public FileKind withoutQuarantine() {
+        quarantine = null;
         return this;
     }
 

@@ -1,24 +1,25 @@
 package leasehold.spring;
 
-import java.util.List;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import leasehold.Store;
+import leasehold.internal.files.Quarantine;
 import org.springframework.util.Assert;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
-import software.amazon.awssdk.services.s3.model.GetObjectAclResponse;
-import software.amazon.awssdk.services.s3.model.Grant;
+import software.amazon.awssdk.services.s3.model.CopyObjectRequest;
 import software.amazon.awssdk.services.s3.model.HeadObjectResponse;
+import software.amazon.awssdk.services.s3.model.MetadataDirective;
 import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
-import software.amazon.awssdk.services.s3.model.Permission;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /**
  * A bucket of S3, or of a store with the same API. The application must have {@code software.amazon.awssdk:s3}.
  *
- * <p>A file that is moved keeps its ACL, its storage class and its KMS key. S3 copies at most 5 GB in one call, so the
- * move of a larger file fails, and the file stays.
+ * <p>A file that is moved keeps its storage class and its KMS key. It is private in the quarantine, and gets its ACL
+ * back when it is restored. S3 copies at most 5 GB in one call, so the move of a larger file fails, and the file stays.
  */
 public final class S3Store implements Store {
     private final S3Client s3;
@@ -49,19 +50,26 @@ public final class S3Store implements Store {
         }
     }
 
-    /** The copy gets its ACL in the same call, so that no crash leaves a copy without the ACL. */
+    /** The copy gets its ACL, or the note of it, in the same call, so that no crash loses the ACL. */
     @Override
     public void move(String source, String target) {
         HeadObjectResponse old = s3.headObject(request -> request.bucket(bucket).key(source));
-        List<Grant> grants = grantsOf(source);
-        s3.copyObject(request -> request.sourceBucket(bucket).sourceKey(source)
+        Map<String, String> metadata = new HashMap<>(old.metadata());
+        String noted = metadata.remove(S3Access.METADATA_KEY);
+        S3Access access = noted != null ? S3Access.parse(noted) : accessOf(source);
+        CopyObjectRequest.Builder copy = CopyObjectRequest.builder().sourceBucket(bucket).sourceKey(source)
                 .destinationBucket(bucket).destinationKey(target)
                 .storageClass(old.storageClassAsString())
-                .serverSideEncryption(old.serverSideEncryptionAsString()).ssekmsKeyId(old.ssekmsKeyId())
-                .grantRead(grantees(grants, Permission.READ))
-                .grantReadACP(grantees(grants, Permission.READ_ACP))
-                .grantWriteACP(grantees(grants, Permission.WRITE_ACP))
-                .grantFullControl(grantees(grants, Permission.FULL_CONTROL)));
+                .serverSideEncryption(old.serverSideEncryptionAsString()).ssekmsKeyId(old.ssekmsKeyId());
+        if (Quarantine.originalOf(target) == null) {
+            access.applyTo(copy);
+        } else if (!access.isPrivate()) {
+            metadata.put(S3Access.METADATA_KEY, access.format());
+        }
+        if (!metadata.equals(old.metadata())) {
+            replaceMetadata(copy, old, metadata);
+        }
+        s3.copyObject(copy.build());
         delete(source);
     }
 
@@ -87,24 +95,25 @@ public final class S3Store implements Store {
         s3.deleteObject(request -> request.bucket(bucket).key(key).versionId(version));
     }
 
-    /** Empty if only the owner has access. A bucket whose ACLs are disabled says so, and refuses any grant. */
-    private List<Grant> grantsOf(String key) {
+    private S3Access accessOf(String key) {
         try {
-            GetObjectAclResponse acl = s3.getObjectAcl(request -> request.bucket(bucket).key(key));
-            boolean isPrivate = acl.grants().stream()
-                    .allMatch(grant -> grant.grantee().id() != null && grant.grantee().id().equals(acl.owner().id()));
-            return isPrivate ? List.of() : acl.grants();
+            return S3Access.of(s3.getObjectAcl(request -> request.bucket(bucket).key(key)));
         } catch (S3Exception error) {
             if (error.statusCode() != 501) { // A store without ACLs answers "not implemented".
                 throw error;
             }
-            return List.of();
+            return S3Access.PRIVATE;
         }
     }
 
-    private static String grantees(List<Grant> grants, Permission permission) {
-        List<String> names = grants.stream().filter(grant -> grant.permission() == permission).map(Grant::grantee)
-                .map(to -> to.uri() != null ? "uri=\"" + to.uri() + "\"" : "id=\"" + to.id() + "\"").toList();
-        return names.isEmpty() ? null : String.join(", ", names);
+    /** A copy with new metadata loses every header that the request does not repeat. */
+    private static void replaceMetadata(CopyObjectRequest.Builder copy, HeadObjectResponse old,
+            Map<String, String> metadata) {
+        copy.metadataDirective(MetadataDirective.REPLACE).metadata(metadata)
+                .contentType(old.contentType()).contentEncoding(old.contentEncoding())
+                .contentLanguage(old.contentLanguage()).contentDisposition(old.contentDisposition())
+                .cacheControl(old.cacheControl()).websiteRedirectLocation(old.websiteRedirectLocation());
+        old.sdkHttpResponse().firstMatchingHeader("Expires")
+                .ifPresent(expires -> copy.overrideConfiguration(request -> request.putHeader("Expires", expires)));
     }
 }

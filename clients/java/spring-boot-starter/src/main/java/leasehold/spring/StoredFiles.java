@@ -16,8 +16,6 @@ import leasehold.Handler;
 import leasehold.Leasehold;
 import leasehold.Worker;
 import leasehold.internal.files.Column;
-import leasehold.internal.files.Scope;
-import leasehold.internal.link.Link;
 import leasehold.internal.text.Messages;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.springframework.beans.factory.SmartInitializingSingleton;
@@ -47,8 +45,6 @@ final class StoredFiles implements ItemHandlers.Deleters, SmartInitializingSingl
     public void afterSingletonsInstantiated() {
         for (FileKind kind : beans.getBeansOfType(FileKind.class).values()) {
             require(settings.put(kind.name, kind) == null, "two FileKind beans have the name " + kind.name);
-            require(kind.quarantine == null || kind.store != null,
-                    "the FileKind " + kind.name + " needs a store for its quarantine");
         }
         for (EntityManagerFactory unit : beans.getBeansOfType(EntityManagerFactory.class).values()) {
             if (unit instanceof EntityManagerFactoryInfo info
@@ -62,10 +58,7 @@ final class StoredFiles implements ItemHandlers.Deleters, SmartInitializingSingl
             options.queue = new FileQueue(new FileKeys(client, Map.of(name, options)), kinds.get(name).database, name,
                     kinds.get(name).longestDelay());
         });
-        var environment = beans.getBean(Environment.class);
-        settings.values().stream().filter(kind -> kind.store != null && kind.quarantine == null)
-                .forEach(kind -> StartUpChecks.report(environment, Messages.NO_QUARANTINE, kind.name));
-        runIfAsked(new FileCommand(environment));
+        runIfAsked(new FileCommand(beans.getBean(Environment.class)));
     }
 
     private void runIfAsked(FileCommand command) {
@@ -81,7 +74,12 @@ final class StoredFiles implements ItemHandlers.Deleters, SmartInitializingSingl
     public Deleter of(String name, Handler<String, Exception> delete) {
         require(settingsOf(name).store == null, "the FileKind " + name + " has a store and runs its own worker: "
                 + "remove the @ItemHandler, or pass it to FileKind.after");
-        return kinds.containsKey(name) ? deleterOf(settingsOf(name), delete) : null;
+        if (!kinds.containsKey(name)) {
+            return null;
+        }
+        String bean = "the bean new FileKind(\"" + name + "\").withoutQuarantine()";
+        require(settingsOf(name).quarantine == null, Messages.QUARANTINE_NEEDS_STORE.of(bean));
+        return deleterOf(settingsOf(name), delete);
     }
 
     @Override
@@ -90,18 +88,8 @@ final class StoredFiles implements ItemHandlers.Deleters, SmartInitializingSingl
                 .map(this::start).toList();
     }
 
-    /** A store that is slow to answer must not delay the application's start. */
     private Worker start(FileKind kind) {
-        Deleter deleter = deleterOf(kind, null);
-        Link.daemon("leasehold-store-test", () -> {
-            try {
-                deleter.testStore(client, kind.name);
-            } catch (Exception error) {
-                Link.LOG.warn("{}: the store is tested later, because the columns cannot be read: {}", kind.name,
-                        error.toString());
-            }
-        }).start();
-        return client.worker(kind.name).concurrency(kind.concurrency).startBatches(deleter);
+        return client.worker(kind.name).concurrency(kind.concurrency).startBatches(deleterOf(kind, null));
     }
 
     private FileKind settingsOf(String name) {
@@ -111,9 +99,6 @@ final class StoredFiles implements ItemHandlers.Deleters, SmartInitializingSingl
     private Deleter deleterOf(FileKind options, Handler<String, Exception> delete) {
         Kind kind = kinds.get(options.name);
         FileColumns columns = options.columns;
-        if (!settings.containsKey(options.name)) { // An application without the bean may date from release 0.5.0.
-            columns = columns.with(new Scope(List.of(), false));
-        }
         for (FileColumn marked : kind.columns.values()) {
             columns = columns.with(new Column(marked.table(), marked.column(), false, options.key));
         }
@@ -122,7 +107,7 @@ final class StoredFiles implements ItemHandlers.Deleters, SmartInitializingSingl
         }
         Deleter deleter = options.store == null ? new Deleter(columns, delete) : new Deleter(columns, options.store);
         deleter = deleter.database(kind.database).after(options.after);
-        return options.quarantine == null ? deleter : deleter.quarantine(options.quarantine);
+        return options.quarantine == null ? deleter.withoutQuarantine() : deleter.quarantine(options.quarantine);
     }
 
     private void follow(SessionFactoryImplementor hibernate, DataSource database) {

@@ -106,6 +106,10 @@ public final class Catalog {
             return "scalar".equals(category);
         }
 
+        TableColumn withoutLargeObject() {
+            return new TableColumn(label, table, value, obstacle, isOwn, category, value);
+        }
+
         TableColumn asOwn() {
             return new TableColumn(label, table, value, obstacle, true, category, text);
         }

@@ -36,9 +36,9 @@ public record Column(String table, String column, boolean contains, UnaryOperato
 
     /**
      * The store should have a key. A possible key keeps a file if there is one, and so does a name in a text. A foreign
-     * value belongs to another store. For an unchecked column, the value is the obstacle.
+     * value belongs to another store.
      */
-    enum UseType { KEY, POSSIBLE_KEY, FOREIGN, TEXT, UNCHECKED }
+    enum UseType { KEY, POSSIBLE_KEY, FOREIGN, TEXT }
 
     /** Gets what a pass over the columns learns from each value. */
     interface Uses {
@@ -59,7 +59,7 @@ public record Column(String table, String column, boolean contains, UnaryOperato
         if (keys.isEmpty()) {
             return found;
         }
-        for (TableColumn source : readable(connection, scope)) {
+        for (TableColumn source : inScope(connection, scope)) {
             var reader = new ColumnReader(connection, source, keys);
             Consumer<String> add = named -> found.putIfAbsent(named, source.label());
             if (hasTexts(source)) {
@@ -108,10 +108,6 @@ public record Column(String table, String column, boolean contains, UnaryOperato
     /** Reads in one pass all that {@link #find} could find. */
     void uses(Connection connection, Scope scope, Uses uses) throws SQLException {
         for (TableColumn source : inScope(connection, scope)) {
-            if (source.obstacle() != null) {
-                uses.add(UseType.UNCHECKED, source.obstacle(), source);
-                continue;
-            }
             var reader = new ColumnReader(connection, source);
             if (hasTexts(source)) {
                 reader.texts(List.of(), text -> uses.add(UseType.TEXT, text, source));
@@ -137,7 +133,7 @@ public record Column(String table, String column, boolean contains, UnaryOperato
     /** Returns some keys from both ends of the column, because the oldest rows' files may be lost. */
     List<String> sample(Connection connection, Scope scope) throws SQLException {
         List<String> values = new ArrayList<>();
-        for (TableColumn source : readable(connection, scope)) {
+        for (TableColumn source : inScope(connection, scope)) {
             if (hasTexts(source)) {
                 continue;
             }
@@ -151,7 +147,7 @@ public record Column(String table, String column, boolean contains, UnaryOperato
     /** Passes on the names that a store with this spelling may change. */
     void unusualNames(Connection connection, Scope scope, Spelling spelling, Consumer<String> each)
             throws SQLException {
-        for (TableColumn source : readable(connection, scope)) {
+        for (TableColumn source : inScope(connection, scope)) {
             if (source.isScalar() || source.isBytes() || !hasKeys(source)) {
                 continue;
             }
@@ -171,10 +167,6 @@ public record Column(String table, String column, boolean contains, UnaryOperato
     /** A compound value is both a text and a key if there is a key function, which gets the whole value. */
     private boolean hasKeys(TableColumn source) {
         return key != null || !hasTexts(source);
-    }
-
-    private List<TableColumn> readable(Connection connection, Scope scope) throws SQLException {
-        return inScope(connection, scope).stream().filter(source -> source.obstacle() == null).toList();
     }
 
     private List<TableColumn> inScope(Connection connection, Scope scope) throws SQLException {

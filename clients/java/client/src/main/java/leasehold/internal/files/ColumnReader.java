@@ -47,16 +47,13 @@ final class ColumnReader {
     void texts(List<String> patterns, Consumer<String> each) throws SQLException {
         String condition = column.value() + " IS NOT NULL";
         if (!patterns.isEmpty()) {
-            condition = String.join(" OR ", Collections.nCopies(patterns.size(), column.text() + " LIKE ?"));
+            condition = String.join(" OR ", Collections.nCopies(patterns.size(), forLike(column.text()) + " LIKE ?"));
         }
         read(column.text(), condition, patterns, each);
     }
 
     void untidyValues(Consumer<String> each) throws SQLException {
-        String compared = column.value();
-        if (Dialect.of(connection) == Dialect.POSTGRESQL) { // PostgreSQL has no LIKE for a collation that ignores case.
-            compared += "::text COLLATE \"C\"";
-        }
+        String compared = forLike(column.value());
         List<String> patterns = Spelling.UNTIDY_PATTERNS;
         String condition = String.join(" OR ", Collections.nCopies(patterns.size(), compared + " LIKE ? ESCAPE '!'"));
         read(column.value(), condition, patterns, each);
@@ -81,6 +78,13 @@ final class ColumnReader {
             found.addAll(valuesEqualTo(List.of(key)));
         }
         return found;
+    }
+
+    private String forLike(String expression) throws SQLException {
+        if (Dialect.of(connection) == Dialect.POSTGRESQL) { // PostgreSQL has no LIKE for a collation that ignores case.
+            return "(" + expression + ")::text COLLATE \"C\"";
+        }
+        return expression;
     }
 
     private String select(String expression, String condition) {

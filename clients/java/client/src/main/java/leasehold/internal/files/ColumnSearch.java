@@ -43,8 +43,20 @@ final class ColumnSearch implements Closeable {
         this.context = context;
     }
 
+    static boolean isSearchable(String name) {
+        return name.length() >= SHORTEST_NAME && !name.chars().allMatch(Character::isDigit);
+    }
+
+    /** Returns those of the columns that are neither checked nor ignored. */
+    static List<TableColumn> undeclared(DeleterContext context, List<TableColumn> textColumns) throws Exception {
+        Set<String> declared = context.database.query(context.references::labels);
+        List<TableColumn> columns = new ArrayList<>(textColumns);
+        columns.removeIf(column -> declared.contains(column.label()) || context.references.scope().ignores(column));
+        return columns;
+    }
+
     void addName(String name, boolean isUsed) {
-        if (name.length() >= SHORTEST_NAME && !name.chars().allMatch(Character::isDigit)) {
+        if (isSearchable(name)) {
             String stem = Mentions.stemOf(name);
             filter.add(stem);
             allNames.add(stem, name, String.valueOf(isUsed));
@@ -52,9 +64,7 @@ final class ColumnSearch implements Closeable {
     }
 
     void run(List<TableColumn> textColumns, Consumer<Finding> out, Consumer<String> progress) throws Exception {
-        Set<String> declared = context.database.query(context.references::labels);
-        List<TableColumn> columns = new ArrayList<>(textColumns);
-        columns.removeIf(column -> declared.contains(column.label()) || context.references.scope().ignores(column));
+        List<TableColumn> columns = undeclared(context, textColumns);
         long deadline = Link.now() + TOTAL_S * 1000L;
         for (int i = 0; i < columns.size(); i++) {
             TableColumn column = columns.get(i);

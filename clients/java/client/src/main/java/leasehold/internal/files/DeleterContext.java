@@ -1,6 +1,7 @@
 package leasehold.internal.files;
 
 import java.io.UncheckedIOException;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -101,17 +102,46 @@ public final class DeleterContext implements StoreCheck.Evidence {
     }
 
     Map<String, List<String>> successors(List<String> keys) throws Exception {
-        return database.query(
-                connection -> table.remembers(connection) ? table.successors(connection, kind, keys) : Map.of());
+        return database.query(connection -> table.successors(connection, kind, keys));
+    }
+
+    List<String> upcomingPurges() throws Exception {
+        return database.query(connection -> table.upcomingPurges(connection, kind, KEYS_IN_MEMORY));
+    }
+
+    public String place() throws Exception {
+        return database.query(table::place);
+    }
+
+    /** The installation is null for a command. */
+    public StoreOwners.Applicant applicant(String installation) throws Exception {
+        return new StoreOwners.Applicant(place(), installation, this::isCopy);
+    }
+
+    private boolean isCopy() throws Exception {
+        try {
+            database.inTransaction(table::requireOriginal);
+            return false;
+        } catch (SQLException error) {
+            if (!OutboxTable.HELD.equals(error.getSQLState())) {
+                throw error;
+            }
+            return true;
+        }
     }
 
     void list(String folder, Consumer<Store.Listed> each, BiConsumer<String, Exception> onUnreadable)
             throws InterruptedException {
+        Consumer<Store.Listed> withoutMarks = object -> {
+            if (!StoreOwners.MARKS.equals(Quarantine.originalOf(object.key()))) {
+                each.accept(object);
+            }
+        };
         try {
             if (store instanceof FolderStore folderStore) {
-                folderStore.list(folder, each, onUnreadable);
+                folderStore.list(folder, withoutMarks, onUnreadable);
             } else {
-                store.list(folder, each);
+                store.list(folder, withoutMarks);
             }
         } catch (InterruptedException | UncheckedIOException notOfTheStore) {
             throw notOfTheStore;

@@ -42,10 +42,7 @@ public record FolderStore(Path root) implements Store {
 
     @Override
     public void move(String source, String target) throws IOException {
-        if (root.getFileSystem().supportedFileAttributeViews().contains("posix")) {
-            Files.createDirectories(root.resolve(Quarantine.FOLDER),
-                    PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-        }
+        createQuarantine();
         Files.createDirectories(pathOf(target).getParent());
         Files.move(pathOf(source), pathOf(target), StandardCopyOption.REPLACE_EXISTING);
         prune(source);
@@ -53,6 +50,10 @@ public record FolderStore(Path root) implements Store {
 
     @Override
     public void putProbe(String key) throws IOException {
+        if (key.startsWith(Quarantine.FOLDER)) {
+            Files.createDirectories(root); // Otherwise the root would be as private as the quarantine.
+            createQuarantine();
+        }
         Files.createDirectories(pathOf(key).getParent());
         Files.writeString(pathOf(key), "A test of Leasehold's quarantine.");
     }
@@ -147,6 +148,13 @@ public record FolderStore(Path root) implements Store {
             return entries.allMatch(entry -> entry.endsWith("lost+found"));
         } catch (NoSuchFileException missing) {
             return true;
+        }
+    }
+
+    private void createQuarantine() throws IOException {
+        if (root.getFileSystem().supportedFileAttributeViews().contains("posix")) {
+            Files.createDirectories(root.resolve(Quarantine.FOLDER),
+                    PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
         }
     }
 

@@ -28,6 +28,12 @@ public final class Mentions {
     private static final Pattern NEVER_ENCODED = Pattern.compile("[A-Za-z0-9]+");
     private static final Pattern CONTROL = Pattern.compile("[\\x00-\\x08\\x0e-\\x1f]");
 
+    /** The server reads each text once for each pattern. For more, the client searches faster. */
+    private static final int PATTERNS_MAX = 10;
+
+    /** Which words of a name a pattern has, from the most to the least selective. */
+    private enum Words { ALL, FIRST_AND_LAST, FIRST, LAST }
+
     private final Map<String, List<String>> names = new HashMap<>();
     private final Map<String, Set<Integer>> lengths = new HashMap<>();
     private final Set<String> wordless = new HashSet<>();
@@ -68,6 +74,21 @@ public final class Mentions {
                 .map(run -> run.group() + "%").collect(Collectors.joining("", "%", ""));
     }
 
+    /**
+     * Returns a few patterns that match every text with one of the names, or none if all texts must be read. Many names
+     * usually share their folder or their extension. The rules are in tests/clients/rules/patterns.txt.
+     */
+    public static List<String> likePatterns(Collection<String> all) {
+        List<String> whole = all.stream().map(Mentions::likePattern).toList();
+        for (Words kept : Words.values()) {
+            List<String> patterns = whole.stream().map(pattern -> keepWords(pattern, kept)).distinct().toList();
+            if (patterns.size() <= PATTERNS_MAX) {
+                return patterns.stream().sorted().toList();
+            }
+        }
+        return List.of();
+    }
+
     public Set<String> find(String value) {
         Set<String> found = new HashSet<>();
         stemsIn(value, word -> lengths.getOrDefault(word, Set.of()), wordless,
@@ -90,6 +111,21 @@ public final class Mentions {
                 }
             }
         }
+    }
+
+    private static String keepWords(String pattern, Words kept) {
+        String[] words = pattern.substring(1).split("%");
+        if (words.length == 1) {
+            return pattern;
+        }
+        String first = words[0];
+        String last = words[words.length - 1];
+        return switch (kept) {
+            case ALL -> pattern;
+            case FIRST_AND_LAST -> "%" + first + "%" + last + "%";
+            case FIRST -> "%" + first + "%";
+            case LAST -> "%" + last + "%";
+        };
     }
 
     private static boolean isInsideWord(String text, int index) {

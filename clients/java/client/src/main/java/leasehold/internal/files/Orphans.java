@@ -42,7 +42,7 @@ final class Orphans implements Closeable {
     }
 
     /** A file that is queued if its doubt is empty. */
-    private record Candidate(String key, long size, String doubt) {}
+    private record Candidate(String key, long size, String doubt, boolean isQuarantined) {}
 
     private final DeleterContext context;
     private final Consumer<Finding> out;
@@ -62,7 +62,7 @@ final class Orphans implements Closeable {
     }
 
     void addCopyWithoutPurge(String key, long size) {
-        candidates.add(key, String.valueOf(size), "");
+        candidates.add(key, String.valueOf(size), "", "true");
     }
 
     void addUsed(String key) {
@@ -115,7 +115,8 @@ final class Orphans implements Closeable {
                 out.accept(file.line("orphan", "newer than the delay"));
             } else {
                 out.accept(file.line("orphan", "older than the delay"));
-                candidates.add(file.key, String.valueOf(file.size), doubtAbout(file.key, aliases, unmatchedBases));
+                String doubt = doubtAbout(file.key, aliases, unmatchedBases);
+                candidates.add(file.key, String.valueOf(file.size), doubt, "false");
             }
         }
     }
@@ -181,10 +182,14 @@ final class Orphans implements Closeable {
     void queue(String prefix, Set<String> undeclared, Duration delay, LongPredicate confirm) throws Exception {
         try (Spool keys = new Spool()) {
             candidatesUnder(prefix, undeclared, candidate -> {
-                if (candidate.doubt.isEmpty()) {
+                String doubt = candidate.doubt;
+                if (doubt.isEmpty() && !candidate.isQuarantined) {
+                    doubt = doubtAboutFolder(candidate.key, prefix);
+                }
+                if (doubt.isEmpty()) {
                     keys.add(candidate.key);
                 } else {
-                    out.accept(new Finding("skipped", candidate.key, null, candidate.doubt));
+                    out.accept(new Finding("skipped", candidate.key, null, doubt));
                 }
             });
             long queued = 0;
@@ -222,8 +227,21 @@ final class Orphans implements Closeable {
             } else if (doubt.isEmpty() && !OutboxTable.isKey(key)) {
                 doubt = "the outbox cannot hold its key";
             }
-            each.accept(new Candidate(key, size, doubt));
+            each.accept(new Candidate(key, size, doubt, Boolean.parseBoolean(row[3])));
         });
+    }
+
+    /** A folder in which no file is in use may hold backups or thumbnails, so the prefix must name it. */
+    private String doubtAboutFolder(String key, String prefix) {
+        String folder = folderOf(key, usedByFolder.keySet());
+        if (usedByFolder.containsKey(folder)) {
+            return "";
+        }
+        if (!key.contains("/")) {
+            return prefix.isEmpty() ? Messages.FOLDER_UNUSED.of(key) : "";
+        }
+        String top = key.substring(0, key.indexOf('/') + 1);
+        return prefix.startsWith(top) ? "" : Messages.FOLDER_UNUSED.of(top);
     }
 
     /** Returns the topmost folder. Folders beyond the limit are counted together. */

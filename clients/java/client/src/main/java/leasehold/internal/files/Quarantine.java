@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.UncheckedIOException;
 import java.nio.file.NoSuchFileException;
 import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HexFormat;
@@ -26,6 +27,9 @@ import leasehold.internal.text.Messages;
 public final class Quarantine {
     /** The payload of the outbox's row that ends a quarantine. */
     public static final JsonNode PURGE = Wire.object().put("leasehold.purge", true);
+    /** The default time from a file's move into the quarantine to its purge. */
+    public static final Duration DEFAULT_PERIOD = Duration.ofDays(30);
+    public static final String OPT_OUT_LINE = ".withoutQuarantine()";
     static final String FOLDER = ".quarantine/";
     static final String HIDDEN = FOLDER + "~/";
     private static final Pattern COPY = Pattern.compile(
@@ -102,7 +106,7 @@ public final class Quarantine {
     }
 
     /** Lists the file's quarantined copies, newest first. Only a crash or a race of workers leaves several. */
-    List<String> copiesOf(String name) throws Exception {
+    public List<String> copiesOf(String name) throws Exception {
         return copies(store.canonicalKey(name), name);
     }
 

@@ -9,7 +9,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import leasehold.Finding;
@@ -36,8 +35,6 @@ public final class Report {
     /** The files that only a column of another schema keeps, by that column. */
     private final Totals elsewhere = new Totals();
     private final Map<String, Long> readCounts = new HashMap<>();
-    /** The columns that cannot be read, each with its obstacle. */
-    private final Map<String, String> unchecked = new TreeMap<>();
     private final List<Finding> unreadableFolders = new ArrayList<>();
     /** The files that an operator has brought back by name. */
     private final Set<String> restored = new HashSet<>();
@@ -136,7 +133,6 @@ public final class Report {
             }
             case FOREIGN -> orphans.addUnmatchedValue(value, column.label());
             case TEXT -> inventory.addText(value, column);
-            case UNCHECKED -> unchecked.put(column.label(), value);
         }
         countRead("rows");
     }
@@ -280,7 +276,6 @@ public final class Report {
 
     private void emitRemarks() {
         unreadableFolders.forEach(out);
-        unchecked.forEach((column, obstacle) -> out.accept(new Finding("unchecked", column, null, obstacle)));
         for (String column : elsewhere.groups()) {
             String detail = Messages.KEPT_ELSEWHERE.of(elsewhere.count(column));
             out.accept(new Finding("elsewhere", column, elsewhere.size(column), detail));
@@ -304,9 +299,6 @@ public final class Report {
     }
 
     private void refuseInDoubt() {
-        unchecked.forEach((column, obstacle) -> {
-            throw Messages.ORPHANS_IN_DOUBT.reason(column, obstacle).toException();
-        });
         if (!search.partlyRead.isEmpty()) {
             throw Messages.ORPHANS_NAMED.reason(search.partlyRead.get(0)).toException();
         }

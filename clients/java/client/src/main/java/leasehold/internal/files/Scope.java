@@ -13,10 +13,8 @@ import leasehold.internal.text.Messages;
  * Which tables of one name the check reads. The rules are in tests/clients/rules/places.txt.
  *
  * @param ignore patterns of the columns whose rows need no file
- * @param isStrict whether an unreadable table in another schema stops the check. It must not stop an application with
- *     the settings of release 0.5.0, which read no other schema
  */
-public record Scope(List<Pattern> ignore, boolean isStrict) {
+public record Scope(List<String> ignore) {
     private static final Set<String> WARNED = ConcurrentHashMap.newKeySet();
 
     /** In the pattern, * matches any text. */
@@ -25,14 +23,13 @@ public record Scope(List<Pattern> ignore, boolean isStrict) {
     }
 
     boolean ignores(TableColumn column) {
-        return ignore.stream().anyMatch(pattern -> pattern.matcher(column.label()).matches());
+        return !patternsFor(column).isEmpty();
     }
 
-    /** Returns the application's own columns first. The caller must skip a column that has an obstacle. */
+    /** Returns the application's own columns first. It fails if one of the columns cannot be read in full. */
     public List<TableColumn> select(String name, List<TableColumn> found) {
-        List<TableColumn> own = found.stream().filter(TableColumn::isOwn).toList();
-        List<TableColumn> columns = new ArrayList<>(own);
-        found.stream().filter(column -> !column.isOwn() && !ignores(column)).forEach(columns::add);
+        List<TableColumn> columns = new ArrayList<>(found.stream().filter(TableColumn::isOwn).toList());
+        found.stream().filter(column -> !column.isOwn() && !exempts(column)).forEach(columns::add);
         if (columns.isEmpty()) {
             throw Messages.COLUMN_MISSING.reason(name).toException();
         }
@@ -43,12 +40,23 @@ public record Scope(List<Pattern> ignore, boolean isStrict) {
             if (column.isOwn()) {
                 throw Messages.COLUMN_UNCHECKED.reason(column.label(), column.obstacle()).toException();
             }
-            if (isStrict || own.isEmpty()) {
-                throw Messages.OTHER_COLUMN_UNCHECKED.reason(column.label(), column.obstacle()).toException();
-            }
-            warnOnce(Messages.OTHER_COLUMN_SKIPPED.of(column.label(), column.obstacle()));
+            throw Messages.OTHER_COLUMN_UNCHECKED.reason(column.label(), column.obstacle()).toException();
         }
         return columns;
+    }
+
+    /** A checked column is left out only by its schema's name, because a wildcard also matches future tenants. */
+    private boolean exempts(TableColumn column) {
+        List<String> patterns = patternsFor(column);
+        String schema = column.label().split("\\.")[0];
+        if (!patterns.isEmpty() && patterns.stream().noneMatch(pattern -> pattern.startsWith(schema + "."))) {
+            throw Messages.IGNORE_TOO_WIDE.reason(patterns.get(0), column.label(), schema).toException();
+        }
+        return !patterns.isEmpty();
+    }
+
+    private List<String> patternsFor(TableColumn column) {
+        return ignore.stream().filter(pattern -> glob(pattern).matcher(column.label()).matches()).toList();
     }
 
     static void warnOnce(String warning) {

@@ -60,6 +60,9 @@ public final class StoreCheck {
                 found = firstStored(used);
             }
         } catch (CannotTell cause) {
+            if (hasQuarantine) {
+                return Messages.STORE_SILENT.of(cause.getMessage(), Quarantine.OPT_OUT_LINE);
+            }
             Link.LOG.info("the store was not tested, because it does not say whether a file exists: {}",
                     cause.getMessage());
             retryAt = Link.now() + RETRY_MS;
@@ -76,6 +79,10 @@ public final class StoreCheck {
         String fault = hasQuarantine ? probe(found) : null;
         passedVolume = fault == null ? volume : null;
         return fault;
+    }
+
+    public synchronized boolean hasPassed() {
+        return passedVolume != null;
     }
 
     /** Allows a few errors, because a store may refuse to look for a value that is no key. */
@@ -108,7 +115,7 @@ public final class StoreCheck {
         try {
             store.putProbe(key);
         } catch (UnsupportedOperationException none) {
-            return null;
+            return faultOfMove(key);
         } catch (Exception error) {
             Link.LOG.warn(Messages.PROBE_REFUSED.of(error));
             return null;
@@ -128,10 +135,22 @@ public final class StoreCheck {
             }
             return null;
         } catch (Exception error) {
-            return Messages.STORE_UNFIT.of(step, error);
+            return Messages.STORE_UNFIT.of(step, error, Quarantine.OPT_OUT_LINE);
         } finally {
             remove(key);
         }
+    }
+
+    /** Without a probe, the move of a missing file still shows whether the store has implemented the method. */
+    private String faultOfMove(String missingKey) {
+        try {
+            store.move(missingKey, missingKey + "-moved");
+        } catch (UnsupportedOperationException error) {
+            return Messages.STORE_UNFIT.of("move", error, Quarantine.OPT_OUT_LINE);
+        } catch (Exception error) {
+            Link.LOG.debug("the store has refused to move a missing file, as it should: {}", error.toString());
+        }
+        return null;
     }
 
     private void remove(String probe) {

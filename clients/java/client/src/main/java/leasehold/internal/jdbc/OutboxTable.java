@@ -32,7 +32,8 @@ public class OutboxTable {
     private static final String KEYS = "ARRAY(SELECT json_array_elements_text(?::text::json))";
     private static final String REFERENCE_ALL =
             "SELECT lease_outbox.reference(?, k) FROM unnest(" + KEYS + ") WITH ORDINALITY t (k, n) ORDER BY n";
-    private static final String CAN_CONFIRM = "SELECT 1 WHERE current_setting('transaction_isolation') = 'read committed' "
+    private static final String CAN_CONFIRM = "SELECT 1 "
+            + "WHERE current_setting('transaction_isolation') = 'read committed' "
             + "AND NOT EXISTS (SELECT FROM lease_outbox.item WHERE kind = ? AND name = ANY (" + KEYS + "))";
 
     /**
@@ -59,6 +60,19 @@ public class OutboxTable {
     private static final String SINCE_SENT_MYSQL = """
         SELECT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) - MAX(serial)
           FROM leasehold_outbox WHERE kind = ? AND name IN (%s)""";
+
+    private static final String PURGES = """
+        SELECT %s WHERE kind = ? AND %s AND due_at < %s + INTERVAL '1' DAY
+           AND payload LIKE '%%leasehold.purge%%' ORDER BY due_at LIMIT %s""";
+    /** These repeat lease_outbox.place and leasehold_outbox_place, which need a forwarder's privileges. */
+    private static final String PLACE = """
+        SELECT left(encode(sha256(convert_to(
+          s.system_identifier || '/' || 'lease_outbox.item'::regclass::oid || '/' || d.oid, 'UTF8')), 'hex'), 16)
+          FROM pg_catalog.pg_control_system() s, pg_catalog.pg_database d WHERE d.datname = current_database()""";
+    private static final String PLACE_MYSQL = """
+        SELECT LEFT(SHA2(CONCAT(COALESCE(MIN(claim_id), ''), HEX(DATABASE())), 256), 16)
+          FROM lease_gate.resource WHERE resource = '~outbox/server'""";
+    private static final String NEVER_FORWARDED_KIND = "leasehold-origin";
 
     /** A name that a row has got in place of a file's key. */
     public record Successor(String key, String name) {}
@@ -172,12 +186,6 @@ public class OutboxTable {
     }
 
     /** False before version 3. */
-    public boolean remembers(Connection connection) throws SQLException {
-        return !firsts(connection, Dialect.of(connection) == Dialect.POSTGRESQL
-                ? "SELECT 1 WHERE lease_outbox.version() >= 3" : "SELECT 1 FROM information_schema.routines "
-                + "WHERE routine_schema = DATABASE() AND routine_name = 'leasehold_remember'").isEmpty();
-    }
-
     /** The reason may be null. */
     public void remember(Connection connection, String kind, List<String> keys, String fate, String reason)
             throws SQLException {
@@ -199,7 +207,7 @@ public class OutboxTable {
 
     /** Returns the keys whose last fate is a restore with this reason. */
     public List<String> restored(Connection connection, String kind, String reason) throws SQLException {
-        if (!isInstalled(connection) || !remembers(connection)) {
+        if (!isInstalled(connection)) {
             return List.of();
         }
         boolean isMysql = Dialect.of(connection) == Dialect.MYSQL;
@@ -249,6 +257,36 @@ public class OutboxTable {
                         "is_sent = 1", "UTC_TIMESTAMP(6)")
                 : WANTED_BACK.formatted("lease_outbox.item", "lease_outbox.fate", "serial IS NULL",
                         "serial IS NOT NULL", "now()"), kind, kind, kind);
+    }
+
+    /** Returns the keys whose purge was sent or is due within a day, with at most {@code limit} of each sort. */
+    public List<String> upcomingPurges(Connection connection, String kind, int limit) throws SQLException {
+        String source = "name FROM lease_outbox.item";
+        String now = "now()";
+        List<String> states = List.of("serial IS NOT NULL", "serial IS NULL");
+        if (Dialect.of(connection) == Dialect.MYSQL) {
+            source = "CONVERT(name USING utf8mb4) FROM leasehold_outbox";
+            now = "UTC_TIMESTAMP(6)";
+            states = List.of("is_sent = 1", "is_sent = 0");
+        }
+        List<String> keys = new ArrayList<>();
+        for (String state : states) {
+            keys.addAll(firsts(connection, PURGES.formatted(source, state, now, limit), kind));
+        }
+        return keys;
+    }
+
+    /** Identifies the database. A standby has the same place, and one that was loaded from a dump has another. */
+    public String place(Connection connection) throws SQLException {
+        return firsts(connection, Dialect.of(connection) == Dialect.MYSQL ? PLACE_MYSQL : PLACE).get(0);
+    }
+
+    /**
+     * Fails with {@link #HELD} if the outbox was installed in another place. For a kind that was never forwarded,
+     * lock_sent compares the present place with that of the installation.
+     */
+    public void requireOriginal(Connection connection) throws SQLException {
+        call(connection, "lock_sent", NEVER_FORWARDED_KIND, List.of());
     }
 
     /** Returns the keys that this database has sent. It must be the transaction's first statement. */

@@ -5,7 +5,10 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import leasehold.LeaseException;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -15,6 +18,7 @@ import org.apache.kafka.common.config.ConfigDef;
 import org.apache.kafka.common.errors.AuthenticationException;
 import org.apache.kafka.common.errors.AuthorizationException;
 import org.apache.kafka.common.errors.InvalidTopicException;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.utils.Utils;
 
 /** Creates Kafka clients from the user's properties and those that the protocol fixes. */
@@ -38,6 +42,7 @@ public class Kafka implements Transport {
     private final Map<String, Object> properties;
     private final OutageLog outages = new OutageLog();
     private KafkaConsumer<String, byte[]> prober;
+    private volatile String installation;
 
     /** No broker's name resolves, as on a laptop outside the company's network. Trying again may help. */
     static final class UnresolvedException extends KafkaException {
@@ -61,6 +66,14 @@ public class Kafka implements Transport {
     @Override
     public String topicPrefix() {
         return prefix;
+    }
+
+    @Override
+    public String installation() {
+        if (installation == null) {
+            installation = readClusterId() + "/" + prefix;
+        }
+        return installation;
     }
 
     @Override
@@ -96,7 +109,7 @@ public class Kafka implements Transport {
     public KafkaConsumer<String, byte[]> consumer(String reset) {
         requireAddress();
         Map<String, Object> defaults = Map.of("fetch.max.wait.ms", 100, "auto.offset.reset", reset);
-        return outages.attachTo(QuietClients.consumer(merge(defaults, CONSUMER)));
+        return outages.attachTo(QuietClients.consumer(merge(defaults, CONSUMER), ByteArrayDeserializer.class));
     }
 
     /** Throws LeaseException if an operator must act, and KafkaException if trying again may help. */
@@ -110,6 +123,18 @@ public class Kafka implements Transport {
         } catch (AuthenticationException | AuthorizationException | InvalidTopicException error) {
             throw new LeaseException("cannot use topic " + topic + ": " + error.getMessage(), error);
         }
+    }
+
+    /** The request for an offset makes the consumer fetch the cluster's metadata. */
+    private String readClusterId() {
+        requireAddress();
+        var id = new AtomicReference<String>();
+        Consumer<String> receiver = id::set;
+        Map<String, Object> settings = merge(Map.of(ClusterIdReader.RECEIVER, receiver), CONSUMER);
+        try (KafkaConsumer<String, byte[]> reader = QuietClients.consumer(settings, ClusterIdReader.class)) {
+            reader.endOffsets(List.of(new TopicPartition(prefix + "lease.results", 0)), PROBE);
+        }
+        return Objects.toString(id.get(), "");
     }
 
     /** Kafka's constructors take this outage for an invalid setting, and log it at each attempt. */

@@ -34,10 +34,10 @@ final class QuietClients {
         return quiet != null ? quiet : new KafkaProducer<>(all);
     }
 
-    static KafkaConsumer<String, byte[]> consumer(Map<String, Object> properties) {
+    static KafkaConsumer<String, byte[]> consumer(Map<String, Object> properties,
+            Class<? extends ByteArrayDeserializer> values) {
         var all = new HashMap<>(properties);
-        all.putAll(Map.of("key.deserializer", StringDeserializer.class,
-                "value.deserializer", ByteArrayDeserializer.class));
+        all.putAll(Map.of("key.deserializer", StringDeserializer.class, "value.deserializer", values));
         KafkaConsumer<String, byte[]> quiet =
                 create(KafkaConsumer.class, ConsumerConfig.class, Deserializer.class, all);
         return quiet != null ? quiet : new KafkaConsumer<>(all);

@@ -39,6 +39,11 @@ public interface Transport {
 
     String topicPrefix();
 
+    /** Returns a text that no two installations of Leasehold share. */
+    default String installation() {
+        return topicPrefix();
+    }
+
     Channel connect(String holder);
 
     /** The argument is its auto.offset.reset. */

@@ -5,6 +5,8 @@ public interface Messages {
     Message NAME_TAKEN = new Message("name_taken", "the name {0} belongs to a job in the database {1}, and {2} has no record of that job. If it is a copy, such as staging, stop its job, which would pay again under any name. Give this job another name only if it is another application's. If the other job is gone for good, free its name with leasectl retire");
     Message SUCCESSOR_MISSING = new Message("successor_missing", "its row now names {0}, which the store does not have");
     Message SUCCESSOR_ALIKE = new Message("successor_missing", "its row now names {0}, which may be the same file in this store");
+    Message COLUMN_UNDECLARED = new Message("column_undeclared", "{0} names it: declare that column if its rows need the file, or ignore it if it is a log or a backup");
+    Message COLUMN_UNSEARCHED = new Message("column_undeclared", "{0} could not be searched for it ({1}): ignore that column if its rows need no file");
     Message OUTBOX_HELD = new Message("outbox_held", "{0} releases nothing, because this outbox is held as a copy or a restore. Stop the job in a copy. After a restore, run 'leasectl outbox restored {1}'. If the database has only moved, run 'leasectl outbox allow {1} --move'");
     Message TRANSFER_UNDECIDED = new Message("transfer_undecided", "the bank may or may not have made it");
     Message TRANSFER_REFUSED = new Message("transfer_refused", "refused, and nothing was paid");
@@ -76,7 +78,6 @@ public interface Messages {
     Message PAYEE_CHANGED = new Message("payee_changed", "not sent: {0} was sealed or first sent with the payee {1}, and the Sender expects {2}");
     Message PAYEE_UNNAMED = new Message("payee_changed", "not sent: the job of {0} has released both {1} and {2} as its payee. Give the Sender the column that your send function expects, as its option payee");
     Message NO_OUTBOX = new Message("no_outbox", "this database has no outbox, or one of an earlier release: run 'leasectl apply' or 'leasectl outbox install', or the migration that installs it");
-    Message OUTBOX_TOO_OLD = new Message("no_outbox", "a quarantine needs version 3 of the outbox: run 'leasectl apply' or 'leasectl outbox install'");
     Message OUTBOX_UNSUPPORTED = new Message("no_outbox", "the outbox needs PostgreSQL, MySQL or MariaDB; tests on other databases need the test kit");
     Message TOO_LATE = new Message("too_late", "{0}/{1} cannot be referenced: its deletion has begun");
     Message WITHDRAWAL_TOO_LATE = new Message("too_late", "{0}/{1} cannot be withdrawn: its work may have begun");
@@ -84,10 +85,9 @@ public interface Messages {
     Message QUARANTINE_OFF = new Message("quarantine_off", "its file is in quarantine, but this worker has none: switch the quarantine on again");
     Message COLUMN_UNCHECKED = new Message("column_unchecked", "no file is deleted, because {0} cannot be checked: {1}");
     Message OTHER_COLUMN_UNCHECKED = new Message("column_unchecked", "no file is deleted, because {0} cannot be checked: {1}. If its rows need no file, ignore that column");
-    Message OTHER_COLUMN_SKIPPED = new Message("column_unchecked", "a file that only another schema uses may be deleted, because {0} cannot be checked: {1}");
+    Message IGNORE_TOO_WIDE = new Message("column_unchecked", "no file is deleted, because the ignore pattern {0} matches the checked column {1}, which may be a tenant's. If its rows need no file, add the pattern {2}.*; otherwise narrow the pattern");
     Message COLUMN_MISSING = new Message("column_unchecked", "no file is deleted, because this login sees no column {0}");
     Message KEY_FUNCTION_FAILS = new Message("column_unchecked", "no file is deleted, because the key function of {0} fails for the value {1}: {2}");
-    Message ORPHANS_IN_DOUBT = new Message("orphans_in_doubt", "nothing was queued, because {0} cannot be checked: {1}");
     Message ORPHANS_NAMED = new Message("orphans_in_doubt", "nothing was queued, because {0} names orphans, and the search cannot tell all of them: declare that column, or ignore it if its rows need no file");
     Message STORE_DIFFERS = new Message("orphans_in_doubt", "nothing was queued, because the store has {0} of the files in use and lacks {1}: check that the store and the database belong together, and that the columns hold keys and not URLs");
     Message STORE_EMPTY = new Message("orphans_in_doubt", "the store lists no file, so nothing was queued: check its bucket or folder");
@@ -95,17 +95,20 @@ public interface Messages {
     Message KEYS_DIFFER = new Message("keys_differ", "{0} files that rows name are missing, and {1} files in the store have no row: a key function may be wrong or missing. Compare the two lists before you queue anything");
     Message WRONG_STORE = new Message("wrong_store", "no file is deleted, because this worker's store has none of {0} files that rows name, such as {1}: check its folder, its volume or its bucket");
     Message STORE_BLANK = new Message("wrong_store", "no file is deleted, because the folder that should have {0} is missing or has nothing in it: check that its volume is mounted");
-    Message STORE_UNFIT = new Message("store_unfit", "no file is deleted, because the store cannot {0} a probe, as the quarantine needs: {1}");
+    Message STORE_FOREIGN = new Message("wrong_store", "no file is deleted, because the store belongs to another database or Leasehold installation. Give a copy for staging a store of its own. If this is the store's rightful owner, as after a move or a restore, {0}");
+    Message STORE_UNCLAIMED = new Message("wrong_store", "no file is deleted, because this database was loaded from a dump, and the store may be the original's. Give a copy for staging a store of its own. If this is the store's rightful owner, as after a move or a restore, {0}");
+    Message STORE_UNMARKED = new Message("wrong_store", "the store cannot record its owner, so a snapshot of this database could delete its files: {0}");
+    Message STORE_UNFIT = new Message("store_unfit", "no file is deleted, because the store cannot {0} a probe, as the quarantine needs: {1}. To delete for good without a quarantine, add {2}");
     Message PROBE_REFUSED = new Message("store_unfit", "the quarantine is untested, because the store has refused a probe: {0}");
     Message QUARANTINE_GUESSABLE = new Message("store_unfit", "the store does not create or list folders in the quarantine, so a deleted file lies at .quarantine/KEY, where anybody can guess it: make the store do both, or make sure that nothing serves that folder");
     Message STORE_DOWN = new Message("store_down", "the store has failed for {0} files in a row, so the bundle waits: {1}");
+    Message STORE_SILENT = new Message("store_down", "no file is deleted, because the store cannot be read: {0}. If the worker may only delete, let it list, read and write too. To delete for good without a quarantine, add {1}");
     Message FILE_LOST = new Message("file_lost", "{0} names it, but the store did not have it: other code may have deleted it directly");
     Message COPIES_REMAIN = new Message("copies_remain", "the file is deleted, but these copies or versions remain: {0}");
     Message TABLES_UNSEEN = new Message("tables_unseen", "{0} cannot see which tables its chunks use, so it will not report one that is unprotected{1}");
     Message NO_OUTPUT = new Message("no_output", "{0} declares no output, so it cannot notice rows that other code has written, or start over by itself");
     Message NO_CHECK = new Message("no_check", "{0} seals a period that no check has compared with a control total");
     Message UNCOMPARED_COMMITS = new Message("uncompared_commits", "{0} has no guard on rows that it watches, and committed some chunks without comparing its watched queries. If a value was changed and changed back meanwhile, some amounts may come from the temporary value");
-    Message NO_QUARANTINE = new Message("no_quarantine", "the deleter of {0} has no quarantine, so a file is lost at once if its check misses a reference");
     Message MARKED_TO_DISCARD = new Message(null, "an operator or an earlier attempt has marked its output to be discarded");
     Message CHANGED_WHILE_RUNNING = new Message(null, "what it reads changed while its chunks ran");
     Message OTHER_DIGEST_FORM = new Message(null, "its stored digests have a form that this database server does not give");
@@ -196,6 +199,9 @@ public interface Messages {
     Message ERASE_UNFINISHED = new Message(null, "it is erased, but the hook for its thumbnails has failed, so run this again: {0}");
     Message FOLDER_OF_UPLOADS = new Message(null, "orphans to queue: {0}, files in use: {1}; your application uploads to this folder");
     Message FOLDER_OF_OTHERS = new Message(null, "orphans to queue: {0}, files in use: {1}; no field is known to upload to this folder, so look at them first. They may belong to a backup, to staging or to another application");
+    Message FOLDER_UNUSED = new Message(null, "no file in its folder is in use, so it may be a backup or a thumbnail: to queue it, give the prefix {0}");
+    Message QUARANTINE_NEEDS_STORE = new Message(null, "a Deleter keeps each file in a quarantine for 30 days, which needs a Store instead of a function that deletes. To delete for good without a quarantine, add {0}");
+    Message STORE_CLAIMED = new Message(null, "this database's workers may now delete in the store");
     Message FOLDER_UNREADABLE = new Message(null, "its files were left out, because it cannot be listed: {0}");
     Message QUEUE_QUESTION = new Message(null, "Queue {0} files for deletion? Type yes to go on:");
     Message ERASE_NEEDS_ACTOR = new Message(null, "say who asks for the erasure, and why");
@@ -241,5 +247,5 @@ public interface Messages {
     Message NAME_INVALID = new Message(null, "invalid name {0}: use 1 to {1} bytes of UTF-8 without control characters");
     Message INPUT_CACHED = new Message(null, "a cache keeps the old value beyond its attempt, such as {0} or a field. Read the value anew in each attempt");
     Message INPUT_UNPROTECTED = new Message(null, "{0} is neither guarded nor watched, so the job does not notice the edit. Add its guard's type to reads, or watch it. If it is guarded already, name it in the rehearsal's guarded; if it never changes, in the job's exempt");
-    java.util.Set<String> CODES = java.util.Set.of("amount_negative", "awaiting_approval", "basis_changed", "blind_start_over", "check_failed", "clock_ahead", "code_changed", "column_not_indexed", "column_unchecked", "copies_remain", "default_not_kept", "deletes_at_once", "django_cleanup", "django_untested", "earlier_closed", "earlier_redone", "file_archived", "file_lost", "finished_in_copy", "foreign_rows", "input_changed", "items_skipped", "keys_differ", "late_rows", "must_keep", "name_taken", "no_calendar", "no_check", "no_outbox", "no_outbox_possible", "no_output", "no_quarantine", "not_from_outbox", "older_version", "orphans_in_doubt", "outbox_denied", "outbox_held", "output_gone", "outside_chunks", "paid_before", "paid_marks_lost", "payee_changed", "payouts_edited", "period_respelled", "position_repeats", "protection_unchecked", "quarantine_off", "read_in_replica", "receipt_unusable", "record_left_over", "record_lost", "record_outdated", "redo_in_doubt", "redo_other_rates", "redo_overpays", "redo_pays_carried", "redo_pays_corrected", "release_in_doubt", "release_outdated", "sent_by_earlier_code", "step_failed", "storage_by_row", "store_down", "store_unfit", "successor_missing", "tables_unseen", "thumbnails_stay", "too_late", "too_many_periods", "transfer_differs", "transfer_refused", "transfer_returned", "transfer_undecided", "uncompared_commits", "undiscarded_write", "unprotected_read", "unsendable", "updated_apart", "writer_repeats", "wrong_store", "zone_changed", "zone_mismatch");
+    java.util.Set<String> CODES = java.util.Set.of("amount_negative", "awaiting_approval", "basis_changed", "blind_start_over", "check_failed", "clock_ahead", "code_changed", "column_not_indexed", "column_unchecked", "column_undeclared", "copies_remain", "default_not_kept", "deletes_at_once", "django_cleanup", "django_untested", "earlier_closed", "earlier_redone", "file_archived", "file_lost", "finished_in_copy", "foreign_rows", "input_changed", "items_skipped", "keys_differ", "late_rows", "must_keep", "name_taken", "no_calendar", "no_check", "no_outbox", "no_outbox_possible", "no_output", "not_from_outbox", "older_version", "orphans_in_doubt", "outbox_denied", "outbox_held", "output_gone", "outside_chunks", "paid_before", "paid_marks_lost", "payee_changed", "payouts_edited", "period_respelled", "position_repeats", "protection_unchecked", "quarantine_off", "read_in_replica", "receipt_unusable", "record_left_over", "record_lost", "record_outdated", "redo_in_doubt", "redo_other_rates", "redo_overpays", "redo_pays_carried", "redo_pays_corrected", "release_in_doubt", "release_outdated", "sent_by_earlier_code", "step_failed", "storage_by_row", "store_down", "store_unfit", "successor_missing", "tables_unseen", "thumbnails_stay", "too_late", "too_many_periods", "transfer_differs", "transfer_refused", "transfer_returned", "transfer_undecided", "uncompared_commits", "undiscarded_write", "unprotected_read", "unsendable", "updated_apart", "writer_repeats", "wrong_store", "zone_changed", "zone_mismatch");
 }
