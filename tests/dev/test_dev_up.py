@@ -2,9 +2,11 @@
 
 import contextlib
 import os
+import re
 import shlex
 import signal
 import sys
+import urllib.request
 
 import pytest
 
@@ -88,3 +90,24 @@ def test_restart_with_a_new_guard__asks_for_the_script_and_not_for_an_adoption(r
         with up(shop, "--app", shop.file, needs_script=True) as ctl:
             assert run_over_contracts(ctl, "june") > 900
             assert "adopt" not in (tmp_path / "up.log").read_text().replace(str(tmp_path), "")
+
+
+def test_url_in_a_file__is_not_printed_and_the_link_opens_the_console(request, build, tmp_path):
+    with application_on("postgresql", request, tmp_path) as shop:
+        (url_file := tmp_path / "admin.url").touch(0o600)
+        url_file.write_text(shop.admin.url + "\n")
+        (own := tmp_path / "build").mkdir()
+        (own / "coordinator").symlink_to(f"{build}/coordinator")
+        command = [sys.executable, ROOT / "tools/local/system.py", "--build", own, "up", "--app", shop.file]
+        settings = {"LEASE_APP_DATABASE_FILE": str(url_file)}
+        child = Child("up", command, tmp_path / "up.log", settings, death_signal="TERM").start()
+        try:
+            eventually(lambda: child.must_run() or "#token=" in child.log_tail(), 300, every=0.2)
+            said = (tmp_path / "up.log").read_text()
+            assert f"export LEASE_APP_DATABASE_FILE={url_file}" in said and shop.admin.url not in said
+            console, token = re.search(r"(http://\S+)#token=(\w+)", said).groups()
+            asked = urllib.request.Request(console, headers={"Authorization": f"Bearer {token}"})
+            with urllib.request.urlopen(asked) as page:
+                assert b"Overview" in page.read()
+        finally:
+            assert child.stop(120) and child.returncode() == 0, child.log_tail()

@@ -28,9 +28,10 @@ def stage(request, postgres, kafka, build):
     try:
         place.copy_schema()
         small_topics(place, 1)
-        place.make_topics(["single.events", "bundled.events"], 1)
+        place.make_topics(["single.events", "bundled.events", "hanging.events"], 1)
         place.ctl("kind", "add", "single", "--mode", "pool", "--attempts", 1)
         place.ctl("kind", "add", "bundled", "--mode", "pool", "--attempts", 1, "--bundle", 10)
+        place.ctl("kind", "add", "hanging", "--mode", "pool")
         yield Stage(place, lanes=1)
     finally:
         place.close()
@@ -350,16 +351,16 @@ def test_a_script_that_hangs_is_reported_until_a_printed_command_is_run(stage, c
     def follow(choice):
         ctl(*shlex.split(choice["command"])[1:]).check(YES)
 
-    stage.ask("single", "request", "hangs", {})
-    run, work = (start(*words, "--", "sleep", 300) for words in (("run", "hangs"), ("work", "single")))
+    stage.ask("hanging", "request", "hangs", {})
+    run, work = (start(*words, "--", "sleep", 300) for words in (("run", "hangs"), ("work", "hanging")))
     held = "lease = 'hangs' AND state = 'held'"
     eventually(lambda: stage.place.database.value(f"SELECT count(*) FROM lease.lease WHERE {held}") == 2, 60)
     assert overdue() == {}
     stage.place.database.query(f"UPDATE lease.lease SET since = since - interval '2 days' WHERE {held}")
     choices = overdue()
     assert (run.poll(), work.poll()) == (None, None)
-    follow(choices["single/hangs"][2])
+    follow(choices["hanging/hangs"][2])
     assert list(overdue()) == ["maintenance/hangs"]
     follow(choices["maintenance/hangs"][1])
     assert (run.wait(60), overdue()) == (LOST, {})
-    ctl("cancel", "single/hangs", "--actor", "ann", "--reason", "a test").check(YES)
+    ctl("cancel", "hanging/hangs", "--actor", "ann", "--reason", "a test").check(YES)
