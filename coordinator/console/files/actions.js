@@ -20,7 +20,10 @@ const submit = form.querySelector("[type=submit]");
 /** @param {string} name */
 const part = (name) => document.getElementById(`action-${name}`);
 
-/** @type {?{action: string, query: URLSearchParams, isBulk: boolean, shown: object}} A new object each time the dialog opens. */
+/**
+ * A new object each time the dialog opens.
+ * @type {?{action: string, query: URLSearchParams, isBulk: boolean, shown: object}}
+ */
 let current = null;
 
 /** @param {"editing" | "sent" | "done"} step @param {string} message @param {string} payload */

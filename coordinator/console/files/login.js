@@ -6,7 +6,8 @@ const form = document.getElementById("login");
 /** The page that was asked for then loads, and its dialogs have the token. @param {string} token */
 async function logIn(token) {
   const said = document.getElementById("login-said");
-  const answer = await fetch("/login", { method: "POST", body: `token=${token}`, redirect: "manual" }).catch(() => null);
+  const request = { method: "POST", body: `token=${token}`, redirect: "manual" };
+  const answer = await fetch("/login", request).catch(() => null);
   if (answer?.type === "opaqueredirect") {
     sessionStorage.setItem("token", token);
     location.reload();
