@@ -99,7 +99,7 @@ def test_new_topics__no_gate_admits_until_the_state_is_rebuilt(place, stack):
     scene.disconnect()
     kafka_loss.delete_topics(place)
     eventually(lambda: not running.poll()[1], 60, "the running gate misses its topic")
-    assert "keep them stopped" in Leasectl.of(place)("topics", "apply").check(YES).err
+    assert "lease.state is new" in Leasectl.of(place)("topics", "apply").check(YES).err
     assert kafka_loss.doctor(place, "state")["state"] == "problem"
     early = scene.gate()
     for gate in (running, early):

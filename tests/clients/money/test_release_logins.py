@@ -47,7 +47,7 @@ def test_login_without_privileges__is_told_all_that_it_needs(place, app, bank, l
     app.query(f"GRANT EXECUTE ON {rows} TO {login}" if app.is_mysql else f"GRANT lease_gate_user TO {login}")
     statements = re.findall("CREATE TABLE IF NOT EXISTS [^;]*", release())
     assert len(statements) == 3
-    for statement in [*statements[:2], grant_rows]:  # the two that release 0.6.0 has asked for are enough
+    for statement in [*statements, grant_rows]:
         app.query(statement)
     assert release() == "not_ready"
     assert listed() == []
