@@ -23,11 +23,12 @@ static void keep_guard(void *context, const struct app_row *row) {
 static void keep_type(void *context, const struct app_row *row) {
     enum { TYPE, NEEDS_PIN, GUARD };
     struct pins_type *found = context;
-    found->is_outdated = row->count <= GUARD;
-    if (found->is_outdated || strcmp(row->values[TYPE], found->type) != 0)
+    if (strcmp(row->values[TYPE], found->type) != 0)
         return;
     found->guard = strchr("1t", row->values[NEEDS_PIN][0]) != NULL ? PINS_NEEDED : PINS_COORDINATED;
-    snprintf(found->name, sizeof found->name, "%s", row->values[GUARD]);
+    bool has_name = row->count > GUARD; /* A guard in the coordinator's own database has none. */
+    found->is_outdated = found->guard == PINS_NEEDED && !has_name;
+    snprintf(found->name, sizeof found->name, "%s", row->values[has_name ? GUARD : TYPE]);
 }
 
 /* As a stream, because that has the login's own search_path. */

@@ -82,8 +82,8 @@ class Pin:
 
     @classmethod
     def of(cls, database: Database, rows: Mapping[str, tuple[Any, ...]]) -> "Pin":
-        """From each type's row of lease_guard.types: the type, needs_pin and the guard's name."""
-        if any(len(row) < 3 for row in rows.values()):
+        """From each type's row of lease_guard.types: the type, needs_pin and, if it needs one, the guard's name."""
+        if any(row[1] and len(row) < 3 for row in rows.values()):
             raise LeaseError(messages.RECORD_OUTDATED.reason("lease_guard"))
         guards = {name: sql.text_of(row[2]) for name, row in rows.items() if row[1]}
         return cls(database, guards, bool(guards))

@@ -104,10 +104,13 @@ public record Guards(Database database, Set<String> types, Map<String, List<Stri
         Map<String, Boolean> needsPin = new HashMap<>();
         Map<String, String> names = new HashMap<>();
         for (List<String> row : resources.isEmpty() ? List.<List<String>>of() : read(connection, "types")) {
+            needsPin.put(row.get(1), row.get(0) != null);
+            if (row.get(0) == null) {
+                continue; // In the coordinator's own database, a guard needs no pin and has no name.
+            }
             if (row.size() <= NAME_COLUMN) {
                 throw new OutdatedGuardException();
             }
-            needsPin.put(row.get(1), row.get(0) != null);
             names.put(row.get(1), row.get(NAME_COLUMN));
         }
         Map<String, List<String>> pinned = new TreeMap<>();
