@@ -11,6 +11,7 @@ FROM information_schema.columns c JOIN information_schema.tables USING (table_sc
                WHERE (a.udt_schema, a.udt_name) = (c.udt_schema, c.udt_name)) composite (fields)
 WHERE table_schema = ANY (%s) AND table_type = %s AND table_name <> 'flyway_schema_history'
   AND (table_name, column_name) NOT IN (('setting', 'schema_version'), ('command', 'meaning'), ('outcome', 'meaning'))
+  AND (table_name, column_name) <> ('setting', 'oldest_program')   -- it rises with the schema's version
   AND (table_name, column_name) <> ('command', 'modes')   -- see MODES
   AND (table_schema, table_name) <> ('lease', 'decision')   -- only a cache of the rule tables
 GROUP BY 1

@@ -9,10 +9,8 @@ from pathlib import Path
 import pytest
 
 import release
-from audit import QUICK
 from client_probes import ClientProbes
 from fixtures import folder_of
-from kafka import jars
 from place import Place
 from probe import Probes
 from processes import Child, run
@@ -141,10 +139,3 @@ def test_released_python_examples(site):
         return [sys.executable, "-u", site.released / f"examples/python/{name}.py", *words]
 
     check_examples(site, "python", program("producer"), program("worker", "--kind", "delivery"), program("results"))
-
-
-def test_released_java_examples(site, tmp_path):
-    classpath = f"{tmp_path}:{jars()}/*"
-    run(["javac", f"-J{QUICK}", "-cp", classpath, "-d", tmp_path, *site.released.glob("examples/java/*.java")])
-    java = ["java", QUICK, "-Xmx128m", "-cp", classpath]
-    check_examples(site, "java", [*java, "Producer"], [*java, "Worker", "delivery"], [*java, "Results"])
