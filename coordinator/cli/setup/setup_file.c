@@ -228,7 +228,7 @@ static bool read_values(const struct reader *reader, struct setup_section *secti
 
 /* An earlier release had these checks, so a file may still silence them. */
 static bool is_retired_check(const char *code) {
-    static const char *const retired_checks[] = {"no_quarantine"};
+    static const char *const retired_checks[] = {"no_approval", "no_quarantine"};
     for (size_t i = 0; i < sizeof retired_checks / sizeof *retired_checks; i++)
         if (strcmp(code, retired_checks[i]) == 0)
             return true;
@@ -245,10 +245,10 @@ static bool read_silence(const struct reader *reader, struct setup_section *sect
     for (const struct finding_type *one = finding_types; one->code != NULL && count < KEYS_MAX; one++)
         if (one->is_check)
             checks[count++] = one->code;
-    bool is_ok = type == NULL        ? is_retired_check(code) || refuse_unknown(reader, "check", code, checks, count)
-                 : !type->is_check   ? refuse(reader, "%s is no check, and cannot be silenced", code)
-                 : reason[0] == '\0' ? refuse(reader, "give the reason for which %s is silenced", code)
-                                     : section->entry_count < SETUP_ENTRIES_MAX ||
+    bool is_ok = type == NULL && !is_retired_check(code) ? refuse_unknown(reader, "check", code, checks, count)
+                 : type != NULL && !type->is_check ? refuse(reader, "%s is no check, and cannot be silenced", code)
+                 : reason[0] == '\0'               ? refuse(reader, "give the reason for which %s is silenced", code)
+                                                   : section->entry_count < SETUP_ENTRIES_MAX ||
                                            refuse(reader, "the limit is %d values in a section", SETUP_ENTRIES_MAX);
     if (is_ok) {
         struct buf key = BUF_INIT;

@@ -131,6 +131,14 @@ def test_silence__needs_a_check_and_a_reason(place, application, line, cause):
     assert cause in Leasectl.of(place, app_database=application.owner.url)("doctor", application.file).check(DATA).err
 
 
+@pytest.mark.parametrize("application", ["postgresql"], indirect=True)
+def test_file_that_silences_a_check_of_an_earlier_release__is_applied(place, application):
+    application.write(
+        "[application]\nname = shop\n[silenced]\nno_approval = tiny sums\nno_quarantine = scratch files\n"
+    )
+    application.apply(place, by=application.admin).check(YES)
+
+
 def test_related_table_with_a_guard_of_its_own__is_not_open(place, application):
     application.owner.query("CREATE TABLE plan (id bigint PRIMARY KEY, rate int)")
     application.owner.query(
