@@ -11,6 +11,9 @@ from processes import run
 from signatures import java_members
 from spring_builds import kit, starter
 
+# The changelog has the upgrade step for each of these.
+SAFER_DEFAULTS = {"Client.run": {"require_guarded": "None"}, "Deleter": {"quarantine": str(30 * 86400)}}
+
 
 def python_api(tree):
     script = Path(__file__).with_name("python_api.py")
@@ -39,9 +42,8 @@ def test_python_client_keeps_its_names_and_parameters():
     old, new = python_api(release.source(release.LATEST)), python_api(release.ROOT)
     assert "Client.run" in old
     assert old.keys() - new.keys() == set()
-    for parameter in old["Client.run"]:  # Without the argument, a type that a set-up file guards is now required.
-        if parameter[0] == "require_guarded":
-            parameter[2] = "None"
+    for name, changed in SAFER_DEFAULTS.items():
+        old[name] = [[parameter, kind, changed.get(parameter, default)] for parameter, kind, default in old[name]]
     assert {name: new[name] for name in old if not accepts_the_same_calls(old[name], new[name])} == {}
 
 

@@ -33,7 +33,8 @@ def pay(site, program, period, rows):
 
 def redo(site, program, period, rows):
     run = f"settlement/royalties/{period}"
-    site.ctl("start-over", run, "--discard", "--despite", "send-royalties", *WHO).check(YES)
+    rates = ["--new-rates"] if program == site.new else []
+    site.ctl("start-over", run, "--discard", *rates, "--despite", "send-royalties", *WHO).check(YES)
     pay(site, program, period, rows)
 
 
@@ -151,11 +152,18 @@ def test_dismissed_late_change__is_listed_again_only_after_another(site):
     assert DISMISSED in changed_months(site, site.new)
 
 
-def test_released_program__pays_as_sealed_despite_late_changes(site):
+def test_late_changes__hold_the_release_until_they_are_dismissed(site):
     assert changed_months(site, site.new) - {DISMISSED} == {LISTED}
     sell_late(site, REDONE)
     assert changed_months(site, site.new) - {DISMISSED} == {LISTED, REDONE}
     for month in (LISTED, REDONE):
         site.new(f"approve {month} monthly")
+    assert site.new(f"release_months {MONTHS[0]}") == "NOT_READY"
+    assert "release_outdated" in site.ctl("stuck", "-o", "json").out
+    for month in (LISTED, REDONE):
+        run = f"settlement/monthly/{month}"
+        site.ctl("dismiss", run, "--finding", "late_rows", *site.place.seen(run, "late_rows"), *WHO).check(YES)
+        assert site.new(f"release_months {MONTHS[0]}") == "NOT_READY"  # It asks the job to compare the month again.
+        site.new(f"settle_months {MONTHS[0]}")
     assert site.new(f"release_months {MONTHS[0]}") == "FINISHED"
     await_paid(site, MONTHS)
