@@ -58,7 +58,9 @@ def read_messages() -> Iterator[Message]:
     for code, entry in FINDINGS.items():
         own = {code: entry["message"]} if "message" in entry else {}
         yield from (of(name, text, code, entry.get("only")) for name, text in (own | entry.get("messages", {})).items())
-    yield from (of(name, text, None, None) for name, text in read("phrases").items())
+    phrases = read("phrases")
+    yield from (of(name, text, None, "python") for name, text in phrases.pop("python").items())
+    yield from (of(name, text, None, None) for name, text in phrases.items())
 
 
 def quote(text: str | None, null: str) -> str:

@@ -137,7 +137,6 @@ public interface Messages {
     Message KEEP_INVALID = new Message(null, "invalid keep {0}: name a table of the output, as in payout WHERE status = 'PAID'");
     Message SEAL_WITHOUT_OUTPUT = new Message(null, "a seal covers a job's declared output, so the job needs output");
     Message SEAL_INVALID = new Message(null, "a seal needs a payee and an amount, which are different columns");
-    Message APPROVAL_MISSING = new Message(null, "the release {0} needs approved=, a function that gets a period's result, and looks up the approval of result.seal. To send each period without an approval, add approved=lambda _: True");
     Message NOTICED_AT = new Message(null, " (noticed at {0})");
     Message CHANGE_UNANSWERED = new Message(null, "The period has finished, but {0}. These amounts do not make up for that");
     Message CHANGE_ANSWERED = new Message(null, "The period has finished, but {0}. {1} has answered that a later period makes up any difference");
