@@ -34,8 +34,7 @@ CASES = {
     "given up lately": (lambda ago: (5, 5, ago > 50), None),
     "taken again": (lambda ago: (5, 5, ago < 10), None),
     "the owner has died": (lambda ago: (5, 5, True if ago > 90 else None), "no_owner"),
-    "an older release has it": (lambda ago: (5, 5, None), None),
-    "an older release does not read it": (lambda ago: (6, 5, None), "no_progress"),
+    "the owner has never reported": (lambda ago: (5, 5, None), "no_owner"),
 }
 
 

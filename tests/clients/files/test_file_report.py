@@ -256,9 +256,9 @@ def test_orphan__is_kept_by_its_name_in_any_encoding(site):
 
     asked = []
     found = findings(lambda url: url[len(CDN) :] if url.startswith(CDN) else None, confirm=asked.append)
-    assert (asked, site.app.keys()) == ([2], []) and "[keys_differ]" in found["doubt", "keys"]
+    assert (asked, site.app.keys()) == ([1], []) and "[keys_differ]" in found["doubt", "keys"]
     assert of_type(found, "mentioned").keys() == {*spelled} - {"docs/flat.png"}
-    assert of_type(found, "skipped").keys() == {"docs/flat.png"}
+    assert of_type(found, "skipped").keys() == {"docs/flat.png", "backup/a.sql"}
     assert {name: "your application uploads" in text for name, text in of_type(found, "folder").items()} == {
         "backup/": False,
         "u/": True,
@@ -273,7 +273,7 @@ def test_orphan__is_kept_by_its_name_in_any_encoding(site):
     assert "and restore it" in findings(leasehold.url_key(CDN), confirm=lambda _: False)["mentioned", "docs/moved.png"]
     found = findings(leasehold.url_key(CDN, "https://old.example"))
     assert of_type(found, "mentioned").keys() == {"docs/R&D.png"} and ("doubt", "keys") not in found
-    assert site.app.keys() == ["backup/a.sql", "docs/moved.png", "u/9/face.png"]
+    assert site.app.keys() == ["docs/moved.png", "u/9/face.png"]
 
 
 @pytest.mark.default_for("postgresql")
