@@ -131,7 +131,7 @@ public class Kafka implements Transport {
         var id = new AtomicReference<String>();
         Consumer<String> receiver = id::set;
         Map<String, Object> settings = merge(Map.of(ClusterIdReader.RECEIVER, receiver), CONSUMER);
-        try (KafkaConsumer<String, byte[]> reader = QuietClients.consumer(settings, ClusterIdReader.class)) {
+        try (var reader = outages.attachTo(QuietClients.consumer(settings, ClusterIdReader.class))) {
             reader.endOffsets(List.of(new TopicPartition(prefix + "lease.results", 0)), PROBE);
         }
         return Objects.toString(id.get(), "");
