@@ -73,7 +73,9 @@ def test_refused_transfer_and_dead_forwarder__reach_a_webhook_and_slack(request,
         payer.work("transfers", "no")
         assert payer.compute("royalties", "2026-06", {"seal": ["payee", "amount"]}) == "finished"
         assert payer.release("send", "2026-06", "royalties", "transfers", "*") == "finished"
-        assert "LeaseError" in payer.outcome(payer.client.release, "<!channel>", after="nothing", to="transfers")
+        assert "LeaseError" in payer.outcome(
+            payer.client.release, "<!channel>", after="nothing", to="transfers", approved=bool
+        )
 
         def arrives(text, limit):
             eventually(lambda: text in inbox.text_at("/hook") and text in inbox.text_at("/slack"), limit, text, every=1)

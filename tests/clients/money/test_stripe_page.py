@@ -6,6 +6,7 @@ import socket
 import sqlite3
 import sys
 import urllib.request
+from decimal import Decimal
 from types import SimpleNamespace
 
 import pytest
@@ -70,10 +71,12 @@ def test_payment__takes_as_many_requests_as_the_page_says(shop):
 
 
 def test_amounts__leave_in_minor_units(shop):
-    release(shop, "ann 12.34 currency=USD; ann 5000; bo 0.5; cy 1 currency=CHF")
-    assert work(shop) == "sent sent refused refused"
+    release(shop, "ann 12.34 currency=USD; ann 5000; cy 1 currency=CHF")
+    assert work(shop) == "sent sent refused"
     assert shop.stripe.holdings() == {"banks usd": 1234, "banks krw": 5000}
     assert shop.payroll.query("SELECT receipt FROM leasehold_test_transfer WHERE payee = 'ann/USD'") == [["pa_1"]]
+    with pytest.raises(leasehold.TransferRefused):  # only an older release sealed such a fraction
+        shop.page["in_minor_units"](SimpleNamespace(amount=Decimal("0.5"), currency="KRW"))
 
 
 @pytest.mark.parametrize("endpoint", ["transfers", "payouts"])
