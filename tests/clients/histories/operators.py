@@ -53,6 +53,8 @@ class Operator:
         """Types the last choice that has the word."""
         commands = [shlex.split(choice["command"])[1:] for choice in problem["choices"]]
         words = next(words for words in reversed(commands) if word in words)
+        if self.deployment.is_released:  # The commands of 0.9.0 have a placeholder for the database.
+            words = [self.deployment.app.url if word == "URL" else word for word in words]
         return self.deployment.ctl(*words, *more)
 
     # ---- the commands among a payee's events ----
@@ -93,7 +95,10 @@ class Operator:
             if "--amount" in self.follow(problem, "--sent", *receipt).err:
                 self.follow(problem, "--sent", *receipt, "--amount", payment.amount)
         elif (done := self.follow(problem, "--not-sent")).code == YES:
-            account.stops.add("the verdict that it was not sent")
+            if self.deployment.is_released:  # In 0.9.0, this verdict also sends the transfer.
+                account.stops &= COMMAND_STOPS
+            else:
+                account.stops.add("the verdict that it was not sent")
         elif "--amount" in done.err:
             self.follow(problem, "--sent", "--amount", account.by_hand[0])
 

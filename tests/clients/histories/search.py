@@ -136,7 +136,8 @@ class Search:
             self.deployment.app.query("INSERT INTO earning VALUES " + ", ".join(["%s"] * len(rows)), *rows)
 
     def start_over(self):
-        self.deployment.operate("start-over", RUN, "--discard", "--new-rates", "--despite", "send").check(YES)
+        rates = [] if self.deployment.is_released else ["--new-rates"]
+        self.deployment.operate("start-over", RUN, "--discard", *rates, "--despite", "send").check(YES)
 
     def redo(self):
         self.start_over()
