@@ -60,7 +60,7 @@ def upgraded_application(request, *stores):
         place = Place(postgres, kafka, build, folder)
         rolling = stack.enter_context(released_deployment(place, release.VERSIONS[version]))
         site = SimpleNamespace(app=app, bank=bank, store=request.getfixturevalue("tmp_path_factory").mktemp("store"))
-        site.place = place
+        site.place, site.new = place, None
         site.has_fast_digests = server == "postgresql" and version != "0.7.0"
         site.ctl, bank.forgets = Leasectl.of(rolling.old, app_database=app.url), True
         for table, columns in TABLES.items():

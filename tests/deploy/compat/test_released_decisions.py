@@ -159,11 +159,10 @@ def test_late_changes__hold_the_release_until_they_are_dismissed(site):
     for month in (LISTED, REDONE):
         site.new(f"approve {month} monthly")
     assert site.new(f"release_months {MONTHS[0]}") == "NOT_READY"
-    assert "release_outdated" in site.ctl("stuck", "-o", "json").out
-    for month in (LISTED, REDONE):
+    waits = site.place.database.query("SELECT lease.finding_in(cause) FROM lease.period_report WHERE code = 'waiting'")
+    assert waits == [("release_outdated",)]
+    for month, outcome in ((LISTED, "NOT_READY"), (REDONE, "FINISHED")):
         run = f"settlement/monthly/{month}"
         site.ctl("dismiss", run, "--finding", "late_rows", *site.place.seen(run, "late_rows"), *WHO).check(YES)
-        assert site.new(f"release_months {MONTHS[0]}") == "NOT_READY"  # It asks the job to compare the month again.
-        site.new(f"settle_months {MONTHS[0]}")
-    assert site.new(f"release_months {MONTHS[0]}") == "FINISHED"
+        assert site.new(f"release_months {MONTHS[0]}") == outcome
     await_paid(site, MONTHS)

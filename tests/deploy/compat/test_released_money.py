@@ -59,8 +59,9 @@ def site(request, postgres, kafka, build, tmp_path_factory):
     folder.mkdir()
     with contextlib.ExitStack() as stack:
         app, bank = stack.enter_context(app_on(server, request)), stack.enter_context(Bank())
-        rolling = stack.enter_context(released_deployment(Place(postgres, kafka, build, folder), release.V0_6_0))
-        site = SimpleNamespace(app=app, bank=bank, store=tmp_path_factory.mktemp("store"), seals={})
+        place = Place(postgres, kafka, build, folder)
+        rolling = stack.enter_context(released_deployment(place, release.V0_6_0))
+        site = SimpleNamespace(place=place, app=app, bank=bank, store=tmp_path_factory.mktemp("store"), seals={})
         site.wrong = (THREE, ROUNDED) if server == "mariadb" else (MIXED, SUM)
         site.ctl, bank.forgets = Leasectl.of(rolling.old, app_database=app.url), True
         for table, columns in TABLES.items():

@@ -92,7 +92,8 @@ def test_released_gate__keeps_its_fences_and_effects(mysql_database, build, upgr
             shop.leasectl(upgrade, *(("add", *GUARD) if upgrade == "guard" else ("install",))).check(YES)
         assert [admit(4, "new"), admit(5, "pay"), admit(6, "new")] == ["stale", "duplicate", "admit"]
         assert shop.sql("SELECT home FROM lease_gate.resource WHERE resource = 'r'") == [(mysql_database.name,)]
-        assert (shop.sql("SELECT MAX(version) FROM lease_gate.version"), shop.findings()) == ([(3,)], [])
+        outdated_guard = ["not_installed"] if (upgrade, released) == ("outbox", "0.3.0") else []
+        assert (shop.sql("SELECT MAX(version) FROM lease_gate.version"), shop.findings()) == ([(3,)], outdated_guard)
 
 
 def test_triggers_of_0_4_0__stay_under_a_live_pin_and_are_replaced_after_it(mysql_database, build):
