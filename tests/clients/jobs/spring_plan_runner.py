@@ -5,7 +5,7 @@ from services import result_of
 from shops import shop_on
 from spring_builds import kit, libraries, run_junit, starter
 
-TESTS = {"CalendarTest": 17, "PlanTest": 20, "BatchPlanTest": 23, "TablesTest": 15}
+TESTS = {"CalendarTest": 17, "PlanTest": 19, "BatchPlanTest": 22, "TablesTest": 15}
 
 
 def check(place, shop, replica, boot, classes):

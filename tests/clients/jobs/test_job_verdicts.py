@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from frameworks import leasehold, stack_of
-from job_checks import ALL_AT_60, ALL_AT_70, WAITING, WATCH, stuck
+from job_checks import ALL_AT_60, ALL_AT_70, WAITING, WATCH
 from mysql import MARIADB, MYSQL
 from mysql_fixtures import catch_up, follow, running_server
 from postgresql_pair import PostgresqlPair
@@ -63,13 +63,17 @@ def test_rates_that_arrive_by_replication__never_finish_at_two(client, name, rep
     assert (job(discard=job.discard), job.paid()) == (leasehold.Outcome.FINISHED, ALL_AT_60)
 
 
-def test_edit_after_the_last_chunk__does_not_block_a_job_that_cannot_discard(place, job, monkeypatch):
+def test_edit_after_the_last_chunk__blocks_a_job_that_cannot_discard_only_on_mysql(job, monkeypatch):
     with monkeypatch.context() as patched, pytest.raises(ZeroDivisionError):
         patched.setattr(leasehold._job.period.completion.PeriodCompletion, "complete", lambda *_: 1 / 0)
         job()
     job.shop.query("UPDATE contract SET rate = 60")
-    assert (job(), job.paid()) == (leasehold.Outcome.FINISHED, ALL_AT_70)
-    assert ("could not compare" in stuck(place, job)) == (job.shop.dialect == "mysql")
+    if job.shop.dialect == "mysql":  # Only the completion compares the rows, so the edit may have come earlier.
+        with pytest.raises(leasehold.BasisChanged):
+            job()
+    else:
+        assert job() is leasehold.Outcome.FINISHED
+    assert job.paid() == ALL_AT_70
 
 
 def test_rates_that_arrive_by_replication__block_a_job_that_cannot_discard(client, name, replicated):

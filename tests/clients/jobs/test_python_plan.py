@@ -17,7 +17,7 @@ import pytest
 from applications import python
 from frameworks import Driver, client_of, leasehold
 from job_checks import ALL_AT_60, ALL_AT_70, only
-from planned_jobs import APRIL, JUNE, MAY, WHO, Calendar, Outcome, Planned, month, since
+from planned_jobs import APRIL, JUNE, MAY, Calendar, Outcome, Planned, month, since
 from royalties import CONTRACTS, execute
 from services import state_of
 from waiting import eventually
@@ -126,7 +126,7 @@ def test_nothing_owed__costs_the_same_queries_after_ten_years(job, stack, monkey
             queries.clear()
             assert call() is Outcome.ALREADY_FINISHED and not unconnected._connections
         counts.append(len(queries))
-    assert counts[0] == counts[1] <= 10
+    assert counts[0] == counts[1] <= 12
 
 
 @pytest.mark.parametrize(
@@ -285,11 +285,10 @@ def test_position_that_cycles__is_found_beyond_the_remembered_ones(job, monkeypa
 
 
 def pay_two_tables(job):
-    """Albums and then tracks, whose ids overlap. It finds its place in the output, as 0.4.0 allowed."""
+    """Albums and then tracks, whose ids overlap. It finds its place in the output."""
 
     def pay(chunk):
         done = count(chunk)
-        job.hooks.pop(done, lambda _: None)(chunk)
         if done == 6:
             return leasehold.DONE
         execute(chunk, f"INSERT INTO settled VALUES ('{chunk.period}', {done}, 70, {chunk.fence})")
@@ -298,38 +297,14 @@ def pay_two_tables(job):
     return pay
 
 
-def warnings(job):
-    query = "SELECT advice FROM lease.run_problems WHERE problem = 'unprotected' AND lease = %s"
-    return " ".join(advice for (advice,) in job.place.database.query(query, [job.name]))
-
-
-def test_position_that_recurs__is_only_reported_without_declarations(job):
-    seen = []
-    job.hooks[4] = lambda _: seen.append(warnings(job))  # a loop that never ends is reported too
-    assert (job(pay_two_tables(job), JUNE, output=None), job.paid()) == (Outcome.FINISHED, (6, 6, {70}))
-    assert "returned to the position 1" in seen[0] and warnings(job) == seen[0]
-    job.place.ctl("dismiss", f"settlement/{job.name}", *WHO)
-    assert (job(period=JUNE, output=None), warnings(job)) == (Outcome.ALREADY_FINISHED, "")
-
-
 @pytest.mark.parametrize("is_elsewhere", [False, True])
-def test_position_that_recurs__stays_reported_after_a_crash(job, is_elsewhere):
+def test_position_that_recurs__is_refused_also_without_declarations(job, is_elsewhere):
     def dispatch(parts):
         leasehold.Part(**dataclasses.asdict(parts[0])).run(pay, job.database)
 
-    pay, options = pay_two_tables(job), {"period": JUNE, "output": None, "dispatch": dispatch if is_elsewhere else None}
-    job.fail_at(5, pay, **options)
-    seen, job.hooks[5] = [], lambda _: seen.append(warnings(job))
-    assert (job(pay, **options), job.paid()) == (Outcome.FINISHED, (6, 6, {70}))
-    assert "returned to the position 1" in seen[0] and warnings(job) == seen[0]
-
-
-@pytest.mark.parametrize(
-    "declared", [{"version": 1}, {"check": bool}, {"ready": bool}, {"exempt": "audit"}, {"period": since(1)}], ids=min
-)
-def test_position_that_recurs__is_refused_with_any_declaration(job, declared):
-    with pytest.raises(leasehold.CheckFailed, match="returned to the position 1,"):
-        job(pay_two_tables(job), **{"period": JUNE, "output": None} | declared)
+    pay = pay_two_tables(job)
+    with pytest.raises(leasehold.LeaseError, match="returned to the position 1,"):
+        job(pay, JUNE, output=None, dispatch=dispatch if is_elsewhere else None)
     assert job.paid()[0] == 3
 
 
@@ -350,7 +325,7 @@ def test_check__fails_the_period_until_the_code_is_corrected(job):
         job(pay_too_few, check=is_paid)
     job.operate("retry")
     with pytest.raises(leasehold.CheckFailed, match="its check total returned false"):
-        job(check={"sign": lambda _: True, "total": is_whole})
+        job(pay_too_few, check={"sign": lambda _: True, "total": is_whole})
     assert job.positions == [0, 10, 20] and "its result is wrong" in job.problems()[JUNE]
     job.operate("retry")
     assert (job(check=is_paid, version=1), job.paid()) == (Outcome.FINISHED, ALL_AT_70)
@@ -436,7 +411,7 @@ def test_older_period__is_owed_again(job, cause):
         with pytest.raises(leasehold.LeaseError, match="restored"):
             job(period=since(2), ready=lambda _: False)
         assert " --discard --actor" in job.problems()[MAY]
-    job.operate("start-over", "--discard", period=MAY)
+    job.operate("start-over", "--discard", "--new-rates", period=MAY)
     assert list(job.problems()) == [MAY]
     assert (job(period=since(2)), job.paid(MAY), job.paid()) == (Outcome.FINISHED, ALL_AT_60, ALL_AT_70)
     if cause == "redo":

@@ -82,22 +82,15 @@ def test_read(job, caplog, read, options, table):
     assert ("neither guarded nor watched" in caplog.text) == bool(table) and "cannot see" not in caplog.text
 
 
-def test_table_that_a_watch_has_only_as_an_alias__is_reported_and_is_no_doubt(job):
-    def has_doubts(period):
-        run = f"settlement/{job.name}/{period}"
-        return "doubts" in str(job.shop.query(f"SELECT last_position FROM leasehold_job WHERE run = '{run}'"))
-
-    watch = "SELECT id AS exchange FROM seller"
-    job(doing(job, "SELECT * FROM exchange"), watch=watch, period=MAY)
-    (report,) = reported(job)
-    assert "read exchange, but a watched query has only a column or an alias" in report and not has_doubts(MAY)
-    job(doing(job, "SELECT * FROM exchange", "SELECT * FROM album"), watch=watch, period=JUNE)
-    assert sorted(reported(job)) == ["its chunks read album", report.replace(MAY, JUNE)] and has_doubts(JUNE)
+def test_table_that_a_watch_has_only_as_an_alias__is_a_doubt(job):
+    job(doing(job, "SELECT * FROM exchange"), watch="SELECT id AS exchange FROM seller")
+    plans = job.shop.query(f"SELECT last_position FROM leasehold_job WHERE run = 'settlement/{job.name}/{JUNE}'")
+    assert reported(job) == ["its chunks read exchange"] and "doubts" in str(plans)
 
 
 def test_read__of_an_earlier_attempt_stays_in_stuck_until_a_period_does_without(job):
     job.fail_at(20, doing(job, "SELECT * FROM exchange"), period=MAY)
-    job(period=MAY)
+    job(doing(job), period=MAY)  # the same code, because other code would start over
     assert f"settlement/{job.name}" in stuck(job.place, job) and reported(job)
     job(period=since(2))
     assert reported(job) == []

@@ -206,20 +206,7 @@ class BatchPlanTest extends Earnings {
     }
 
     @Test
-    void aJobThatCannotDiscardUndoesWhatAProcessorWritesAgain() throws Exception {
-        Supplier<Job> job = () -> only(batches.step("pay", IDS, wrap(this::payAll)).processor(id -> {
-            jdbc.update("UPDATE wallet SET balance = balance + 70 WHERE id = ?", id);
-            return id;
-        }).build());
-        interrupt(25, () -> settle(undeclared(), job));
-        assertEquals(FINISHED, settle(undeclared(), job));
-        assertEquals(2800, sum("balance wallet"));
-        assertEarned(70, JUNE);
-        assertListed(JUNE, "was rolled back", "dismiss");
-    }
-
-    @Test
-    void aJobThatCannotDiscardReportsAStepListenerThatWrites() throws Exception {
+    void aJobThatCannotDiscardStopsAfterAStepListenerThatWrites() throws Exception {
         Supplier<Job> job = () -> {
             var step = batches.step("pay", IDS, wrap(this::payAll));
             step.listener(new StepExecutionListener() {
@@ -231,21 +218,21 @@ class BatchPlanTest extends Earnings {
             return only(step.build());
         };
         interrupt(25, () -> settle(undeclared(), job));
-        assertEquals(FINISHED, settle(undeclared(), job));
-        assertEarned(70, JUNE);
-        assertListed(JUNE, "a step wrote outside its chunks", "dismiss");
+        assertSays("a step wrote outside its chunks",
+                assertThrows(BasisChangedException.class, () -> settle(undeclared(), job)));
+        assertEquals("2024-06 20 20 1400", earned());
     }
 
     @Test
-    void aJobThatCannotDiscardReportsAListenerThatClearsAnotherTable() throws Exception {
+    void aJobThatCannotDiscardStopsAfterAListenerThatClearsAnotherTable() throws Exception {
         Supplier<Job> job = () -> after(() -> {
             jdbc.update("INSERT INTO receipt VALUES (?, 0)", JUNE);
             jdbc.update("DELETE FROM receipt WHERE amount = 0");
         }, pay(true));
         interrupt(25, () -> settle(undeclared(), job));
-        assertEquals(FINISHED, settle(undeclared(), job));
-        assertEarned(70, JUNE);
-        assertListed(JUNE, "it wrote outside its steps", "dismiss");
+        assertSays("it wrote outside its steps",
+                assertThrows(BasisChangedException.class, () -> settle(undeclared(), job)));
+        assertEquals("2024-06 20 20 1400", earned());
     }
 
     @Test
@@ -344,7 +331,7 @@ class BatchPlanTest extends Earnings {
     }
 
     @Test
-    void aFailedStepThatWritesNothingIsOnlyReportedWithoutDeclarations() throws Exception {
+    void aFailedStepThatWritesNothingDoesNotFinishEither() throws Exception {
         Supplier<Job> job = () -> {
             Step pay = pay(false);
             return batches.job().start(pay).on("*").to(batches.tasklet("mail", () -> hook(-1))).on("*").end().end()
@@ -352,23 +339,22 @@ class BatchPlanTest extends Earnings {
         };
         interrupt(1, () -> settleOrDiscard(job));
         interrupt(25, () -> settleOrDiscard(job));
-        failAt(-1);
+        interrupt(-1, () -> settleOrDiscard(job));
         assertEquals(FINISHED, settleOrDiscard(job));
         assertEarned(70, JUNE);
-        assertListed(JUNE, "it has finished, but the step 'mail' failed", "allowFailedSteps");
-        interrupt(-1, () -> settle(client.job(name, JULY).reads("contract/*").version(1), job));
     }
 
     @Test
-    void aWriterThatMayBeRepeatedGetsPastAnItemThatAlwaysFails() throws Exception {
+    void aWriterThatAlwaysFailsAtAnItemNeedsARollback() throws Exception {
         Supplier<Job> job = () -> only(batches.step("pay", IDS, wrap(chunk -> chunk.forEach(
                 id -> jdbc.update("UPDATE wallet SET balance = ? WHERE id = ?", 70 + 0 / (id - 25), id))))
                 .faultTolerant().skip(ArithmeticException.class).skipLimit(9).build());
         try {
             settle(undeclared(), job);
         } catch (NotCommittedException refusal) { // Spring Batch 6 goes on without a rollback
-            assertEquals(FINISHED, settle(undeclared(), job));
-            assertTrue(stuck().contains("items may be written twice"), stuck());
+            assertSays("written twice", assertThrows(NotCommittedException.class, () -> settle(undeclared(), job)));
+            assertEquals(20 * 70, sum("balance wallet"));
+            return;
         }
         assertEquals(39 * 70, sum("balance wallet"));
     }

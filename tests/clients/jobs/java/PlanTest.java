@@ -119,7 +119,7 @@ class PlanTest extends Earnings {
         assertEarned(70, JUNE);
     }
 
-    /** Albums and then tracks, whose ids overlap. It finds its place in the output, as 0.4.0 allowed. */
+    /** Albums and then tracks, whose ids overlap. It finds its place in the output. */
     private Integer payTwoTables(int after) throws Exception {
         int done = jdbc.queryForObject("SELECT count(*) FROM earning", int.class);
         hook(done);
@@ -131,37 +131,19 @@ class PlanTest extends Earnings {
     }
 
     @Test
-    void aPositionThatRecursIsOnlyReportedWithoutDeclarations() throws Exception {
-        JobCall call = client.job(name, JUNE).reads("contract/*");
-        JobPeriod.Action isReported = () -> assertTrue(stuck().contains("returned to the position 1"), stuck());
-        hooks.put(4, isReported); // a loop that never ends is reported too
-        failAt(5);
-        assertThrows(ArithmeticException.class, () -> call.execute(job -> job.inChunks(0, this::payTwoTables)));
-        hooks.put(5, isReported);
-        assertEquals(FINISHED, call.execute(job -> job.inChunks(0, this::payTwoTables)));
-        assertEquals("2024-06 6 6 420", earned());
-        isReported.run();
+    void aPositionThatRecursIsRefusedAlsoWithoutDeclarations() {
+        assertSays("returned to the position 1", assertThrows(CheckFailedException.class,
+                () -> client.job(name, JUNE).reads("contract/*").execute(job -> job.inChunks(0, this::payTwoTables))));
     }
 
     @Test
-    void aPositionThatRecursElsewhereIsReportedOrRefusedLikewise() throws Exception {
+    void aPositionThatRecursElsewhereIsRefusedLikewise() {
         Handler<JobPeriod, Exception> code = job -> {
             var part = job.part("pay");
             CompletableFuture.runAsync(() -> part.inChunks(client, 0, this::payTwoTables)).join();
         };
-        assertEquals(FINISHED, client.job(name, JUNE).reads("contract/*").execute(code));
-        assertTrue(stuck().contains("returned to the position 1"), stuck());
-        OTHER.update("DELETE FROM earning");
-        assertSays("must be unique", assertThrows(RuntimeException.class,
-                () -> client.job(name, JULY).reads("contract/*").version(1).execute(code)));
-    }
-
-    @Test
-    void aPositionThatRecursIsRefusedAfterACheckWasDeclared() {
-        assertThrows(CheckFailedException.class, () -> client.job(name, JUNE).reads("contract/*").execute(job -> {
-            job.check(() -> true);
-            job.inChunks(0, this::payTwoTables);
-        }));
+        assertSays("returned to the position 1", assertThrows(RuntimeException.class,
+                () -> client.job(name, JUNE).reads("contract/*").execute(code)));
     }
 
     @Test

@@ -78,13 +78,13 @@ class TablesTest extends Earnings {
     }
 
     @Test
-    void aTableThatAWatchHasOnlyAsAnAliasIsReportedAndIsNoDoubt(CapturedOutput log) throws Exception {
+    void aTableThatAWatchHasOnlyAsAnAliasIsADoubt(CapturedOutput log) throws Exception {
         assertEquals(FINISHED, june().watch("SELECT id AS receipt FROM contract")
                 .execute(payAnd("SELECT * FROM receipt")));
-        assertReported("read receipt, but a watched query has only a column or an alias", log);
+        assertReported("read receipt, which is neither", log);
         String plan = OTHER.queryForList("SELECT last_position FROM leasehold_job WHERE run LIKE ?", String.class,
                 "%/" + name + "/" + JUNE).toString();
-        assertTrue(plan.contains("output") && !plan.contains("doubts"), plan);
+        assertTrue(plan.contains("doubts"), plan);
     }
 
     @Test

@@ -70,15 +70,18 @@ class VerdictTest extends Books {
     }
 
     @Test
-    void anEditAfterTheLastChunkDoesNotBlockAJobThatCannotDiscard() throws Exception {
+    void anEditAfterTheLastChunkBlocksAJobThatCannotDiscardOnlyOnMysql() throws Exception {
         assertThrows(ArithmeticException.class, () -> royalties.settle(name, job -> {
             payForGood(job);
             throw new ArithmeticException();
         }));
         setRate(60);
-        assertEquals(JobOutcome.FINISHED, royalties.settle(name, this::payForGood));
+        if (System.getenv("DATABASE").contains("postgresql")) {
+            assertEquals(JobOutcome.FINISHED, royalties.settle(name, this::payForGood));
+        } else { // Only the completion compares the rows there, so the edit may have come before the last chunk.
+            assertThrows(BasisChangedException.class, () -> royalties.settle(name, this::payForGood));
+        }
         assertAllPaidAt(70);
-        assertEquals(!System.getenv("DATABASE").contains("postgresql"), stuck().contains("could not compare"));
     }
 
     @Test
