@@ -2,8 +2,7 @@
 const struct transfer_state transfer_states[] = {
     {"undecided", "Undecided, and perhaps paid", BANK_MAYBE, "The bank may or may not have paid, and an operator must decide"},
     {"returned", "Returned, and not paid", BANK_NO, "The bank has returned the money. Only an operator's retry sends it again"},
-    {"refused", "Refused, and not paid", BANK_NO, "The bank has refused it or has not made it, its amount is negative, or a restore or an adoption has left it to an operator. Nothing was paid"},
-    {"differs", "Paid, but another amount is due now", BANK_YES, "The payee was paid before the period was redone, and another amount or currency is due now"},
+    {"refused", "Refused, and not paid", BANK_NO, "The bank has refused it or has not made it, its amount is negative, its account has changed, or a redo, a restore or an adoption has left it to an operator. Nothing was paid"},
     {"failed", "Failed, and perhaps paid", BANK_MAYBE, "Its item died of something else, such as workers that crashed. Retry it"},
     {"waiting", "Being sent or recorded", BANK_MAYBE, "It is in the outbox, or in progress"},
     {"held", "Held by the application, and not paid", BANK_NO, "The application holds it back. It goes by itself once the hold is cleared"},
@@ -22,6 +21,7 @@ const struct transfer_verdict transfer_verdicts[] = {
     {"sent", "sent", "undecided,disputed", "confirmed"},
     {"not_sent", "not-sent", "undecided", "refused"},
     {"paid_elsewhere", "paid-elsewhere", "returned,refused,held,unsent,denied", "confirmed"},
+    {"new_account", "new-account", "refused", "refused"},
     {"returned", "returned", "sent,confirmed,undecided,begun,disputed", "returned"},
     {0},
 };

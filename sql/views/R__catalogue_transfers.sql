@@ -5,13 +5,12 @@ CREATE OR REPLACE VIEW lease.transfer_states (state, place, is_listed, is_dismis
   ('undecided', 1, true, false),
   ('returned', 2, true, false),
   ('refused', 3, true, false),
-  ('differs', 4, true, false),
-  ('failed', 5, false, false),
-  ('waiting', 6, false, true),
-  ('held', 7, false, true),
-  ('withheld', 8, false, true),
-  ('dropped', 9, false, true),
-  ('sent', 10, false, false);
+  ('failed', 4, false, false),
+  ('waiting', 5, false, true),
+  ('held', 6, false, true),
+  ('withheld', 7, false, true),
+  ('dropped', 8, false, true),
+  ('sent', 9, false, false);
 COMMENT ON VIEW lease.transfer_states IS
   'The states in which transfers are shown, and how a Sender ends an item with each. Internal.';
 GRANT SELECT ON lease.transfer_states TO lease_coordinator, lease_reader;

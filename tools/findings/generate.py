@@ -209,7 +209,7 @@ OUTPUTS = {
     "sql/views/R__catalogue.sql": write_sql,
     "docs/reference/findings.md": write_page,
     **runpy.run_path(str(ROOT / "tools/findings/transfer_states.py"))["OUTPUTS"],
-    **runpy.run_path(str(ROOT / "tools/findings/transfer_columns.py"))["OUTPUTS"],
+    **runpy.run_path(str(ROOT / "tools/findings/shared_sql.py"))["OUTPUTS"],
     **runpy.run_path(str(ROOT / "tools/findings/entities.py"))["OUTPUTS"],
 }
 

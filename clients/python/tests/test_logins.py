@@ -41,7 +41,7 @@ def test_release_that_may_create_no_table__gives_all_statements_at_once(payroll)
     login = login_without(payroll, sqlite3.SQLITE_CREATE_TABLE)
     with pytest.raises(leasehold.LeaseError, match="not authorized. Run 'leasectl apply'") as refusal:
         payroll.client.release("send", JUNE, after="pay", to="transfers", approved=bool, database=login)
-    assert str(refusal.value).count("CREATE TABLE IF NOT EXISTS") == 3
+    assert str(refusal.value).count("CREATE TABLE IF NOT EXISTS") == 8
 
 
 def test_transfers_that_cannot_be_read__do_not_count_as_unpaid(released, caplog):

@@ -29,6 +29,8 @@ STORED = {
     "lacks": ["no_check"],
     "doubts": ["a doubt"],
     "seal": "digest",
+    "statement": True,
+    "accounts": "a query",
     "seal_checked": True,
     "unsendable": "a fault",
     "marks_lost": "a report",

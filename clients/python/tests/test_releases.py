@@ -191,8 +191,8 @@ def test_redo__needs_a_new_approval_and_pays_nobody_again(payroll):
     assert (release(first), release(second)) == ("NOT_READY", "FINISHED")
     payroll.send()
     assert payroll.send() == "gone=3 late=40 more=2 new=5 same=1"
-    listed = [payroll.kit.lease("transfers", f"{KIND}/pay/{JUNE}/{payee}")._code for payee in ("more", "gone", "same")]
-    assert listed == ["differs", "differs", None]
+    assert {payroll.kit.state("transfers", f"{KIND}/pay/{JUNE}/{payee}") for payee in ("more", "gone")} == {"finished"}
+    assert "for 2 of its payees" in payroll.kit._coordinator.reports[KIND, f"pay/{JUNE}"].reason
 
 
 @pytest.mark.parametrize(

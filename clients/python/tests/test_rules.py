@@ -262,5 +262,5 @@ def test_kit__replaces_only_the_backend():
 def test_job__creates_the_manuals_table(server, monkeypatch):
     monkeypatch.setattr(sql, "dialect", lambda _: DIALECTS[server][0])
     assert leasehold._job.store.schema._definition(
-        None, None, "leasehold_job", leasehold._job.store.schema.JOB_COLUMNS
+        None, "leasehold_job", leasehold._job.store.schema.JOB_COLUMNS, is_temporary=False
     ).split() == job_table(server)

@@ -38,7 +38,7 @@ def test_currencies__are_those_of_the_table(kind, codes):
 
 @pytest.mark.parametrize("row", rows("seals", 5), ids=lambda row: " | ".join(row[1:3]))
 def test_redo(payroll, row):
-    _, first, second, received, differing = row
+    _, first, second, received, refused = row
     payroll.seal(first.removeprefix("plain "), currency=None if first.startswith("plain ") else "currency")
     payroll.release()
     payroll.send()
@@ -46,7 +46,7 @@ def test_redo(payroll, row):
     payroll.seal(second, currency="currency")
     assert (payroll.release(), payroll.send()) == ("FINISHED", received)
     codes = [one._code for one in payroll.kit._coordinator.records.values()]
-    assert codes.count("differs") == int(differing)
+    assert codes.count("refused") == int(refused)
 
 
 def test_sealed_list__has_totals_for_each_currency_and_is_checked(payroll):

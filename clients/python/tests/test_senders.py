@@ -28,7 +28,7 @@ def cancel_payout(*_):
 
 
 def drop_newer_columns(payroll):
-    for column in ("currency", "payment", "keyed_at", "verdict", "noticed"):
+    for column in ("seal", "sent_at", "account"):
         payroll.query(f"ALTER TABLE leasehold_test_transfer DROP COLUMN {column}")
 
 
@@ -189,19 +189,6 @@ def test_transfer_without_a_positive_amount__says_why_nothing_was_sent(payroll):
 
 
 @pytest.mark.parametrize(
-    ("booked", "detail"),
-    [(None, "80 is due"), ("10", "80 is due"), ("4", "so 6 is left to book"), ("unknown", "you have booked before")],
-)
-def test_difference__says_what_is_left_to_book(released, booked, detail):
-    released.send()
-    released.start_over()
-    released.seal("ann 80")
-    released.release()
-    released.kit.lease("transfers", REFERENCE)._remembered = {"booked": booked}
-    assert released.send() == "ann=70" and stored(released, "detail")[0].endswith(detail)
-
-
-@pytest.mark.parametrize(
     ("sequel", "amount", "record"),
     [
         ("begun", "60", ["undecided", "60", 3, None]),
@@ -256,7 +243,7 @@ def test_payment_in_another_currency_that_is_uncertain__is_not_called_sent(payro
     payroll.release()
     payroll.send()
     of_dollars = "SELECT detail FROM leasehold_test_transfer WHERE payee = 'ann/USD'"
-    assert payroll.query(of_dollars) == [[f"perhaps {text} KRW was sent, and 5 USD is due"]]
+    assert payroll.query(of_dollars)[0][0].endswith(f": perhaps {text} KRW was sent")
 
 
 def test_payee_who_was_paid_in_another_currency__is_not_paid_even_after_a_restore(released):
@@ -266,7 +253,7 @@ def test_payee_who_was_paid_in_another_currency__is_not_paid_even_after_a_restor
     released.release()
     released.send()
     of_dollars = "SELECT state, detail FROM leasehold_test_transfer WHERE payee = 'ann/USD'"
-    assert released.query(of_dollars) == [["unsent", "70 was sent, and 5 USD is due"]]
+    assert released.query(of_dollars) == [["refused", "not sent, because a redo may have moved paid money into it: 70 was sent"]]
     released.query("UPDATE leasehold_test_transfer SET state = 'begun' WHERE payee = 'ann/USD'")
     released.kit.retry("transfers", f"{REFERENCE}/USD")
     for _ in range(2):

@@ -93,6 +93,8 @@ def test_transfer(payroll, row):
     stored = payroll.query("SELECT state, amount, payment, key_number FROM leasehold_test_transfer")
     after = transfer_rules.describe(stored, amount, answer)
     ending = " ".join(filter(None, [lease.state.replace("ready", "later"), lease._code]))
+    if ending == "finished" and after.startswith("sent other"):
+        ending += " differs" * len(payroll.query("SELECT 1 FROM leasehold_test_job WHERE run LIKE %s", "%~differences%"))
     assert [" ".join(calls) or "-", after, ending] == row[4:]
 
 
@@ -203,7 +205,7 @@ def test_notice_with_another_id__lets_no_retry_pay(payroll):
     payroll.notice(REFERENCE, "r-1")  # which is about the first payment too
     payroll.kit.retry("transfers", REFERENCE)
     assert (payroll.send(), record_of(payroll)) == ("", [["disputed", "70"]])
-    ((detail,),) = payroll.query(f"SELECT detail FROM {leasehold._money.tables.name_of('transfer')}")
+    ((detail,),) = payroll.query("SELECT detail FROM leasehold_test_transfer")
     assert "the id wrong, and the payment had r-1" in detail and detail.endswith("closed")
 
 

@@ -8,7 +8,7 @@ import leasehold
 TIMEOUT = 10  # seconds
 
 
-def pay(account: str, transfer: leasehold.Transfer) -> str:
+def pay(account: str | None, transfer: leasehold.Transfer) -> str:
     try:
         answer = requests.post(
             f"{settings.SHOP_BANK_URL}/transfers",

@@ -58,5 +58,5 @@ def settle_royalties() -> leasehold.Outcome:
             output=Payout.period,
             check=covers_all_sales,
             totals=totals,
-            seal=leasehold.Seal(payee=Payout.seller, amount=Payout.amount),
+            seal=leasehold.Seal(payee=Payout.seller, amount=Payout.amount, account=Seller.account),
         )

@@ -2,7 +2,7 @@
 
 import leasehold
 from shop import bank
-from shop.models import Approval, Payout, Seller
+from shop.models import Approval, Payout
 
 
 def is_approved(result: leasehold.PeriodResult) -> bool:
@@ -15,7 +15,7 @@ def release_royalties() -> leasehold.Outcome:
 
 
 def send(transfer: leasehold.Transfer) -> str:
-    return bank.pay(Seller.objects.get(id=transfer.payee).account, transfer)
+    return bank.pay(transfer.account, transfer)
 
 
 sender = leasehold.Sender(send, find=bank.find, payee=Payout.seller)

@@ -21,8 +21,6 @@ def remembered_of(record):
         "retried": {"reopened": True, "retried_after": 1},
         "used": {"reopened": True, "retried_after": 0},
         "stopped": {"stopped": True},
-        "booked": {"booked": "10"},
-        "unknown": {"booked": "unknown"},
         "copied": {"payment": 2, "amount": "60"},
         "uncopied": {"payment": 2},
     }
@@ -50,14 +48,13 @@ def store_record(query, prefix, run, payee, record, fence=1):
         amount=choose("70", other="60", negative="-5", lost="0"),
         sends=choose(0, spent=25),
         generation=1,
-        detail=choose(listed="70 was sent, and 80 is due"),
         fence=fence,
         key_number=choose(0, rekeyed=1),
         failures=0,
         receipt=choose(same="r-notice", own="r-own"),
         payment=payment,
         keyed_at=choose(young=now - 60, old=now - KEYS_LAST_S // 2 - 60, future=now + 3600),
-        verdict=choose(elsewhere="paid_elsewhere", upheld="paid_elsewhere"),
+        verdict=choose(elsewhere="paid_elsewhere", upheld="paid_elsewhere", early="stopped"),
         noticed=int(bool(sequel)) or choose(0, second=1, noticed=1, certain=1),
     )
     if payment == 2:

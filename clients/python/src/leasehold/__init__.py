@@ -2,6 +2,7 @@
 
 from ._basis.watch import Watch
 from ._batch import Batch, Entry
+from ._books import Books, Statement
 from ._client import Client
 from ._deleter import Deleter
 from ._enqueue import aenqueue, enqueue
@@ -33,7 +34,7 @@ from ._lease import Lease
 from ._money.connect_errors import never_connected
 from ._money.preview import Payment, ReleasePreview
 from ._money.sealed_list import SealedList
-from ._money.transfer import BankUnavailable, Transfer, TransferCancelled, TransferRefused
+from ._money.transfer import BankUnavailable, Transfer, TransferCancelled, TransferRefused, to_batch_file
 from ._outbox import Outbox
 from ._permit import Permit
 from ._results import Position, Result, Results
@@ -47,6 +48,7 @@ __all__ = [
     "BankUnavailable",
     "BasisChanged",
     "Batch",
+    "Books",
     "Calendar",
     "CheckFailed",
     "Chunk",
@@ -81,6 +83,7 @@ __all__ = [
     "Seal",
     "SealedList",
     "Sender",
+    "Statement",
     "Store",
     "TooLate",
     "Transfer",
@@ -93,5 +96,6 @@ __all__ = [
     "aenqueue",
     "enqueue",
     "never_connected",
+    "to_batch_file",
     "url_key",
 ]

@@ -22,6 +22,8 @@ from ._errors import LeaseError, Unanswered
 from ._handlers import adapt
 from ._item import Item
 from ._job import inherited_calendar
+from ._job.books.accounts import AccountQuery
+from ._job.books.balance import Minimums
 from ._job.calendar import Calendar, Period
 from ._job.calendar_call import CalendarCall
 from ._job.call import Host, Outcome, PeriodCall
@@ -38,7 +40,7 @@ from ._job.transactions import Transactions
 from ._link import disabled
 from ._link.kafka import Kafka, log
 from ._link.link import Abandoned, Link
-from ._money import redo_doubts
+from ._money import differences, redo_doubts
 from ._money.release import Release
 from ._money.release_approval import ReleaseApproval
 from ._money.release_preparation import ReleasePreparation
@@ -293,6 +295,8 @@ class Client:
             version=version,
             after=after,
             seal_columns=seal._columns_in(entries) if seal else None,
+            minimums=Minimums.of(seal.minimum, has_currency=seal.currency is not None) if seal else None,
+            accounts=AccountQuery.of(seal.account) if seal else None,
             holds_on_change=bool(calendar and seal and seal.hold_on_change),
             redo_check=redo_doubts.find,
         )
@@ -385,7 +389,10 @@ class Client:
         )
         terms = Terms(ttl, RELEASE_TIMEOUT_S, on_lost=None)
         preparation = ReleasePreparation(label, sealed_job, transfer_kind=to)
-        return self._call(job, period, source, reads=[], terms=terms, wait=RELEASE_WAIT_S, preparation=preparation)
+        outcome = self._call(job, period, source, reads=[], terms=terms, wait=RELEASE_WAIT_S, preparation=preparation)
+        with contextlib.closing(Transactions(source)) as transactions:
+            differences.report(sealed_job, transactions, approval.report_on)
+        return outcome
 
     def result_of(
         self, name: str, period: str, *, database: DatabaseSource = None, kind: str = "settlement"

@@ -16,13 +16,14 @@ from ._job.transactions import Transactions
 from ._money import names
 from ._money.held_transfer import SenderOptions
 from ._money.hold_rechecks import HoldRechecks
-from ._money.transfer import Transfer
+from ._money.transfer import Transfer, to_batch_file
 from ._money.transfer_attempt import TransferAttempt, put_off
 from ._types import DatabaseSource, OutputColumn
 from ._wire import Json, reason_of
 
 WAIT_S = 10  # A transfer whose record cannot be used is tried again after this long.
 KEYS_LAST_MIN_S = 600
+BATCH_KEYS_LAST = timedelta(days=3650)  # to_batch_file has no effect, so it may always be repeated.
 
 
 class Sender:
@@ -34,6 +35,8 @@ class Sender:
       but TransferRefused and BankUnavailable means that the bank may have paid.
     - `find(transfer)` returns the receipt of a transfer with that reference, or None. If the bank looks up by day,
       it asks about each day from `transfer.earliest_send` on.
+
+    If your bank takes files, pass `leasehold.to_batch_file` as `send`.
 
     Without `find`, a person decides a transfer whose answer was lost, unless `keys_last` says for how long the bank
     remembers an idempotency key. For half of that time, the transfer is then repeated under the same key.
@@ -70,6 +73,8 @@ class Sender:
         functions = [send, *filter(None, (find, hold, record, returned))]
         if not all(map(callable, functions)):
             raise TypeError("a Sender's send, find, hold, record and returned are functions")
+        if send is to_batch_file:
+            keys_last = BATCH_KEYS_LAST
         seconds = keys_last.total_seconds() if isinstance(keys_last, timedelta) else keys_last
         if seconds is not None and not seconds >= KEYS_LAST_MIN_S:
             raise ValueError(messages.KEYS_LAST_SHORT(KEYS_LAST_MIN_S, seconds))

@@ -11,6 +11,7 @@ from .._link.kafka import log
 from .._reason import Reason
 from .._run import Run
 from .._wire import Json, fields, millis, parse_time, reason_of
+from .books import statement
 from .calendar import Period
 from .checks import period_format, readiness
 from .period.attempt import PeriodAttempt
@@ -22,7 +23,7 @@ from .rules import period_decision
 from .rules.period_decision import Action
 from .shutdown import Stop, Stopped
 from .spec import JobSpec
-from .store import database_identity, leftovers
+from .store import database_identity, leftovers, schema
 from .store.job_row import PERIOD, JobRow, PeriodState
 from .store.job_store import JobStore
 from .transactions import Transactions
@@ -158,6 +159,8 @@ class PeriodCall:
         state = answer.get("state")
         if state == "cancelled":
             self.is_closed = answer.get("code") in ("paid_elsewhere", "abandoned")
+            if answer.get("code") == "abandoned":
+                self._give_entries_back()
             return Outcome.STOPPED if self.is_closed else self._logged(Outcome.STOPPED)
         # Waiting does not help a run that has ended. Its start is refused, and the call then finds out what it needs.
         if obstacle and state not in ("finished", "failed"):
@@ -165,6 +168,11 @@ class PeriodCall:
         if job.calendar and "time" in answer:
             self._wait_until_due(self._period.end.timestamp() + job.calendar.delay.total_seconds(), answer["time"])
         return None
+
+    def _give_entries_back(self) -> None:
+        run = self._job.earlier_run_of(self._period.name) if self._job.is_release else self._label
+        with self._transactions.on_driver() as driver:
+            statement.give_back(driver, run)
 
     def _find_reason_to_wait(self, rows: dict[str, JobRow]) -> Reason | None:
         facts = PeriodFacts(self._job, rows)
@@ -183,6 +191,8 @@ class PeriodCall:
     # ---- the start and its refusals ----
 
     def _start_and_attempt(self, is_table_new: bool, stored_basis: str | None) -> Outcome:
+        if self._job.minimums or self._job.accounts:
+            schema.create_tables(self._transactions, schema.BOOKS, self._label)
         # A new SQLite file is a new trial of a program, and its declared output shows that nothing is paid in it.
         is_trial = is_table_new and self._job.deletes_output and self._transactions.is_sqlite
         start = _PeriodStart(self._job, self._period, self._host, self._transactions, stored_basis)

@@ -1,7 +1,8 @@
 """The columns that a job seals. sealing/ lists their rows and computes the digest."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
+from decimal import Decimal
 
 from .. import _messages as messages
 from .._types import OutputColumn
@@ -19,6 +20,12 @@ class Seal:
     With `currency`, a payee gets one transfer for each currency, and no sum mixes them. `also` has further columns that
     must not change.
 
+    `account` says where the money goes: a field or a column of the table whose primary key is the payee, or a query
+    with the columns `payee` and `account`. A transfer whose account changes after the approval waits for a person.
+
+    With `minimum`, a lower balance or a debt is carried to the next period, and each payee has a statement. If the seal
+    names a currency, give 0, or a dict with a number for each currency. A currency that it lacks has the minimum 0.
+
     If the job has a calendar, a period whose watched rows change before its release waits until an operator has redone
     it, or has dismissed the change. With `hold_on_change=False`, the period is paid as it was sealed.
     """
@@ -28,6 +35,8 @@ class Seal:
     amount: OutputColumn
     currency: OutputColumn | None = None
     also: Sequence[OutputColumn] = ()
+    account: OutputColumn | None = None
+    minimum: int | Decimal | Mapping[str, int | Decimal] | None = None
     hold_on_change: bool = True
 
     def _columns_in(self, output: Sequence[str]) -> SealColumns:

@@ -10,6 +10,8 @@ from .._db.database import Source
 from .._reason import Reason
 from .._wire import check_name
 from . import code_digest
+from .books.accounts import AccountQuery
+from .books.balance import Minimums
 from .calendar import Calendar, Period
 from .chunks import Chunk, Part, Work
 from .output.entries import as_list, parse_kept
@@ -65,6 +67,8 @@ class JobSpec:
     totals: Work | None = None
     version: int = 0
     seal_columns: SealColumns | None = None
+    minimums: Minimums | None = None
+    accounts: AccountQuery | None = None
     holds_on_change: bool = False
     release: ReleaseHooks | None = None
 

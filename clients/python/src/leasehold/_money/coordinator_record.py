@@ -4,8 +4,6 @@ from typing import NamedTuple
 
 from .._wire import Json
 
-UNKNOWN = "unknown"
-
 
 class CoordinatorRecord(NamedTuple):
     """The fields have the names of the JSON's members, which docs/reference/transfer-record.md describes."""
@@ -16,8 +14,6 @@ class CoordinatorRecord(NamedTuple):
     """Whether an operator's retry or verdict has caused this attempt."""
     retried_after: int | None = None
     """An operator has asked for a payment after the attempt with this fence."""
-    booked: str | None = None
-    """The difference that an operator has booked for a later period, or UNKNOWN."""
     sendable_since: int | None = None
     """When the bank may first have got the payment, in seconds since 1970."""
     # These are the coordinator's copy of the record, which outlasts a restore of the application's database.

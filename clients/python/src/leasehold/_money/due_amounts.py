@@ -6,8 +6,9 @@ from typing import Any, NamedTuple
 from .._db import sql
 from .._job.sealing.sealed_rows import Query
 from .._job.store import job_table, release_note
+from .._job.store.job_table import name_of
 from .states import PAID, PERHAPS_PAID
-from .tables import FIRST_LIST, name_of
+from .tables import FIRST_LIST
 
 PAGE = 1000
 
@@ -51,10 +52,13 @@ class DueAmounts:
             after_key = page[-1].key
 
     def read_sent(self, first_key: str, last_key: str) -> dict[str, str]:
-        """Returns the amounts of the transfers in that range that are sent, and have no difference noted."""
+        """Returns the amounts of the transfers in that range that are sent."""
         query = f"SELECT payee, amount FROM {self._records} WHERE run = %s AND payee BETWEEN %s AND %s"
-        rows = self._execute(f"{query} AND state = 'sent' AND detail IS NULL", first_key, last_key)
+        rows = self._execute(f"{query} AND state = 'sent'", first_key, last_key)
         return {key: amount for key, amount in rows}
+
+    def has_records(self) -> bool:
+        return bool(self._execute(f"SELECT 1 FROM {self._records} WHERE run = %s LIMIT 1"))
 
     def may_have_paid_any(self) -> bool:
         states = ", ".join(f"'{state.value}'" for state in PAID + PERHAPS_PAID)
@@ -69,7 +73,7 @@ class DueAmounts:
         sql.change(self._driver, insert, self._run_of_note, FIRST_LIST, self._run, earlier_seal)
 
     def replace_earlier(self, seal: str, earlier_seals: list[str]) -> None:
-        """Deletes the earlier copies. A payee whom the new seal lacks is due 0, so that a Sender lists any payment."""
+        """Deletes the earlier copies. A payee whom the new seal lacks is due 0, so that a Sender books any payment."""
         for earlier_seal in earlier_seals:
             for page in self.read_pages(earlier_seal):
                 self._add_missing(seal, [due.key for due in page])

@@ -12,6 +12,9 @@ from .. import _messages as messages
 from .._db import outbox
 from .._errors import LeaseLost
 from .._item import Item
+from .._job.books.accounts import Account, Accounts
+from .._job.books.entries import timestamp
+from .._job.store.plan import Plan
 from .._wire import encode
 from . import names, tables
 from .coordinator_record import CoordinatorRecord
@@ -19,7 +22,7 @@ from .currency_moves import Owed, may_have_moved
 from .states import PAID, PERHAPS_PAID, State
 from .tables import StoredTransfer, TransferTables
 from .transfer import Transfer
-from .transfer_facts import TransferFacts
+from .transfer_facts import AccountMarks, TransferFacts
 from .transfer_row import TransferRow
 
 CLOCK_MARGIN_S = 300  # The bank's clock may be behind ours.
@@ -45,7 +48,14 @@ class PayeeChanged(Exception):
     """The period was sealed or first paid with another payee's column than the Sender expects."""
 
 
-def argument_of(name: str, row: TransferRow, sendable_since: float | None = None) -> Transfer:
+def read_account(driver: Any, plan: Plan, key: str) -> Account:
+    """Returns the present account of a transfer's payee. It is empty if the seal declares none."""
+    payee = names.payee_of(key, names.currency_of(key, plan))
+    account = Accounts(driver, plan.accounts).read(payee) if plan.accounts else None
+    return account or Account(None, "")
+
+
+def argument_of(name: str, row: TransferRow, account: str | None, sendable_since: float | None = None) -> Transfer:
     """Returns what the application's functions get. Every client must derive the same idempotency key."""
     run, key = names.split(name)
     reference = names.reference_of(name, row.payment)
@@ -59,6 +69,7 @@ def argument_of(name: str, row: TransferRow, sendable_since: float | None = None
         key=str(uuid.UUID(bytes=digest[:16], version=4)),
         currency=row.currency,
         earliest_send=datetime.fromtimestamp(min(known_times) - CLOCK_MARGIN_S, timezone.utc),
+        account=account,
     )
 
 
@@ -81,6 +92,11 @@ class HeldTransfer:
         coordinator = CoordinatorRecord.of(item.payload)
         is_payable = Decimal(stored.due or 0) != 0 and row.state not in PAID
         moved = self._find_paid_in_other_currency(transfers, stored.due, currency) if is_payable else None
+        self._account = marks = None
+        if self._plan.accounts and Decimal(stored.due or 0) > 0 and (is_payable or stored.has_notices):
+            self._account, present = read_account(driver, self._plan, self.key)
+            payee = names.payee_of(self.key, currency)
+            marks = AccountMarks(Accounts(driver, self._plan.accounts).read_noted(self.run, self._seal, payee), present)
         self.facts = TransferFacts(
             due=stored.due,
             currency=currency,
@@ -92,6 +108,9 @@ class HeldTransfer:
             notices=transfers.read_notices(self.key) if stored.has_notices else (),
             paid_in_other_currency=moved,
             coordinator=coordinator,
+            seal=self._seal,
+            time=timestamp(),
+            account=marks,
         )
 
     def row_to_begin_with(self) -> TransferRow:
@@ -110,6 +129,9 @@ class HeldTransfer:
         self.stored_row = row
         return True
 
+    def keep_returned(self, driver: Any) -> None:
+        TransferTables(driver, self.run).keep_returned(self.key, self.facts.time)
+
     def enqueue_again(self, driver: Any, *, delay_s: float = 0, is_held: bool = False) -> None:
         """Puts the transfer's next item into the outbox. While no amount is due, it repeats the present item's."""
         item = self._item
@@ -122,7 +144,7 @@ class HeldTransfer:
         outbox.current().store(driver, item.kind, [item.name], encode(payload).decode(), delay_s)
 
     def as_argument(self, row: TransferRow) -> Transfer:
-        return argument_of(self._item.name, row, self.facts.coordinator.sendable_since)
+        return argument_of(self._item.name, row, self._account, self.facts.coordinator.sendable_since)
 
     def _require_usable(self, transfers: TransferTables, stored: StoredTransfer, options: SenderOptions) -> None:
         row = stored.row or TransferRow()

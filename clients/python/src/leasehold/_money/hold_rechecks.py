@@ -18,7 +18,7 @@ from .._link.link import Link, clock
 from .._wire import reason_of
 from . import names
 from .held_rows import LEAD_S, HeldRows
-from .held_transfer import SenderOptions, argument_of
+from .held_transfer import SenderOptions, argument_of, read_account
 from .states import State
 from .tables import TransferTables
 from .transfer_row import DETAIL_CHARACTERS
@@ -127,7 +127,8 @@ class HoldRechecks:
             raise _NeedsAttempt
         if self._options.payee and not names.is_same_column(plan.seal_columns.payee, self._options.payee):
             raise _NeedsAttempt
-        reason = self._options.hold(opened.connection, argument_of(name, row))
+        account = read_account(opened.driver, plan, key).number
+        reason = self._options.hold(opened.connection, argument_of(name, row, account))
         if not isinstance(reason, str) or not reason:
             raise _NeedsAttempt
         asked = row._replace(failures=row.failures + 1, detail=reason_of(reason)[:DETAIL_CHARACTERS])

@@ -20,7 +20,7 @@ def find(driver: Any, run: str, plan: Plan) -> Reason | None:
         if released.read_seal() is None:
             continue
         sealed = SealedRows(driver, run, plan)
-        rows = sealed.execute(sealed.listing)
+        rows = sealed.read_payable()
         due = {key: Decimal(amount) for key, amount in rows if not fault_of_payment(key, amount) and Decimal(amount)}
         paid = released.read_amounts()
         repeated = sum(paid.get(key) == amount for key, amount in due.items())

@@ -3,14 +3,13 @@
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from decimal import Context, Decimal
+from decimal import Decimal
 from typing import NamedTuple
 
-from .._job.sealing.seal_faults import AMOUNT_CHARACTERS
+from .._job.books.balance import EXACT
 from .currency_moves import Owed, may_have_moved
 from .states import PAID, PERHAPS_PAID, State
 
-_EXACT = Context(prec=2 * AMOUNT_CHARACTERS)
 ZERO = Decimal()
 NO_CURRENCY = "amount"
 """The name of the only total if the seal names no currency."""
@@ -86,8 +85,8 @@ def preview_of(balances: Iterable[TransferBalance]) -> ReleasePreview:
         if balance.may_be_paid:
             received, due = max(balance.recorded, ZERO), max(payment.amount, ZERO)
             _add_if_positive(paid if balance.state in PAID else perhaps_paid, payment, received)
-            _add_if_positive(overpaid, payment, _EXACT.subtract(received, due))
-            _add_if_positive(underpaid, payment, _EXACT.subtract(due, received))
+            _add_if_positive(overpaid, payment, EXACT.subtract(received, due))
+            _add_if_positive(underpaid, payment, EXACT.subtract(due, received))
         elif any(may_have_moved(other.recorded, other.owed, balance.owed) for other in paid_to[payment.payee]):
             _add_if_positive(underpaid, payment, payment.amount)
         elif balance.is_stopped:
@@ -115,7 +114,7 @@ def add_up(amounts: Iterable[tuple[str | None, Decimal]]) -> dict[str, Decimal]:
     totals = defaultdict[str, Decimal](Decimal)
     for currency, amount in amounts:
         name = currency or NO_CURRENCY
-        totals[name] = _EXACT.add(totals[name], amount)
+        totals[name] = EXACT.add(totals[name], amount)
     return dict(sorted(totals.items()))
 
 

@@ -38,7 +38,7 @@ def _compare_payments(driver: Any, run: str, plan: Plan) -> list[Reason]:
     if released_seal is None:  # Without a release, nothing says what the earlier result has paid or carried.
         return [messages.REDO_PAYS_CARRIED.reason("its new amounts", watching)] if watching else []
     sealed = SealedRows(driver, run, plan)
-    rows = sealed.execute(sealed.listing)
+    rows = sealed.read_payable()
     if any(fault_of_payment(key, amount) for key, amount in rows):
         return []  # The release refuses such a list.
     balances = released.read_balances(plan, {key: Decimal(amount) for key, amount in rows})

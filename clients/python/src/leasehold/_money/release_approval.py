@@ -7,13 +7,14 @@ from .._job.checks.late_changes import LateChangeCheck, holding_jobs, report_una
 from .._job.chunks import require_boolean
 from .._job.result import PeriodResult
 from .._job.sealing.sealed_rows import SealedRows
+from .._job.store import release_note
 from .._job.store.calendar_row import CalendarRow
 from .._job.store.job_store import JobStore
 from .._job.store.plan import Plan
 from .._job.transactions import Transactions
 from .._reason import Reason
 from .._wire import Json, reason_of
-from . import redo_doubts
+from . import differences, redo_doubts
 
 
 class ReleaseApproval:
@@ -32,11 +33,13 @@ class ReleaseApproval:
             return None  # The first step will fail, so nobody should be asked to approve the period.
         if late_doubt := self._find_late_doubt(period, plan, transactions):
             return late_doubt
-        if plan.doubts and not _are_doubts_dismissed(self._report_on(period, {})):
+        if plan.doubts and not _are_doubts_dismissed(self.report_on(period, {})):
             return messages.RELEASE_IN_DOUBT.reason(run)
         is_approved = self._is_approved(period, plan, transactions)
         # The comparison comes second, so that it finds each change from before the approval.
         hold = self._find_hold(period, plan, transactions, may_ask_job=is_approved)
+        if plan.has_statement and self._pays_debtor(period, transactions, takes_back=is_approved):
+            hold = messages.RELEASE_OUTDATED.reason(run)
         if not is_approved:
             return _find_edit(run, plan, transactions) or messages.AWAITING_APPROVAL.reason(run, plan.seal)
         return hold
@@ -50,10 +53,22 @@ class ReleaseApproval:
         if self._has_holding_change(period, transactions):
             return messages.RELEASE_OUTDATED.reason(run)
         if job := holding_jobs.get(self._sealed_job):
-            LateChangeCheck(job, transactions, self._report_on).compare([plan.period(period)])
+            LateChangeCheck(job, transactions, self.report_on).compare([plan.period(period)])
         elif may_ask_job and not self._has_job_compared(period, plan, transactions):
             return messages.RELEASE_UNCOMPARED.reason(run)
         return messages.RELEASE_OUTDATED.reason(run) if self._has_holding_change(period, transactions) else None
+
+    def _pays_debtor(self, period: str, transactions: Transactions, *, takes_back: bool) -> bool:
+        """A released period takes no further entry, so a redo could not deduct the debt there."""
+        run = f"{self._sealed_job}/{period}"
+        with transactions.on_driver() as driver:
+            debtors = None if release_note.read(driver, run).exists else differences.find_debtors(driver, run)
+        if debtors:
+            answer = self.report_on(period, {"code": "changed", "reason": reason_of(debtors), "again": True})
+            return "dismissed_by" not in answer
+        if takes_back:
+            differences.take_back(period, messages.PAYS_DEBTOR.reason("", 0), self.report_on)
+        return False
 
     def _has_job_compared(self, period: str, plan: Plan, transactions: Transactions) -> bool:
         """Only the job's own process has its watched queries, so this asks the job's next call to repeat them."""
@@ -69,7 +84,7 @@ class ReleaseApproval:
 
     def _has_holding_change(self, period: str, transactions: Transactions) -> bool:
         store = JobStore(f"{self._sealed_job}/{period}")
-        late = report_unanswered(store, period, transactions, self._report_on, is_release=True)
+        late = report_unanswered(store, period, transactions, self.report_on, is_release=True)
         return late.holds and bool(late.unanswered)
 
     def _find_late_doubt(self, period: str, plan: Plan, transactions: Transactions) -> Reason | None:
@@ -80,12 +95,12 @@ class ReleaseApproval:
             new_doubts = [doubt for doubt in redo_doubts.find(driver, run, plan) if doubt.code not in known_codes]
         for doubt in new_doubts:
             reason = messages.REDO_IN_DOUBT.reason(doubt)
-            if not _are_doubts_dismissed(self._report_on(period, {"code": "blocked", "reason": reason_of(reason)})):
+            if not _are_doubts_dismissed(self.report_on(period, {"code": "blocked", "reason": reason_of(reason)})):
                 return messages.RELEASE_IN_DOUBT.reason(run).with_suffix(f"; {reason.text}")
-            self._report_on(period, {})  # A report without a code takes the last one back.
+            self.report_on(period, {})  # A report without a code takes the last one back.
         return None
 
-    def _report_on(self, period: str, data: Json) -> Json:
+    def report_on(self, period: str, data: Json) -> Json:
         _, _, job = self._sealed_job.partition("/")
         return self._report(f"{job}/{period}", data)
 

@@ -5,12 +5,11 @@ from .._db import outbox, sql
 from .._errors import LeaseError
 from .._job.checks.basis_digests import digest_of_finished, digests_in
 from .._job.early_failures import EarlyFailureReporter
-from .._job.store import job_table
+from .._job.store import job_table, schema, shared_sql
 from .._job.store.job_row import PeriodState
 from .._job.store.job_store import JobStore
-from .._job.store.schema import create_table
 from .._job.transactions import Transactions
-from . import tables, transfer_columns
+from . import tables
 
 
 class ReleasePreparation:
@@ -22,7 +21,7 @@ class ReleasePreparation:
 
     def prepare(self, transactions: Transactions, failures: EarlyFailureReporter) -> None:
         self._require_outbox(transactions, failures)
-        self._create_tables(transactions)
+        schema.create_tables(transactions, shared_sql.COLUMNS, self._label)
         with transactions.on_driver() as driver:
             tables.require_current_table(driver)
         JobStore(self._label).read_or_create(transactions)
@@ -39,17 +38,6 @@ class ReleasePreparation:
                 failures.end_preparation()
                 raise LeaseError(messages.OUTBOX_HELD.reason(self._label, self._transfer_kind)) from error
             raise
-
-    def _create_tables(self, transactions: Transactions) -> None:
-        """If the login may not create them, one error has all the statements, so that a DBA is asked only once."""
-        refusals = []
-        for table, columns in transfer_columns.COLUMNS.items():
-            try:
-                create_table(transactions, tables.name_of(table), columns, self._label)
-            except LeaseError as refusal:
-                refusals.append(refusal)
-        if refusals:
-            raise LeaseError("; ".join(map(str, refusals))) from refusals[0].__cause__
 
     def reopen_redone_periods(self, transactions: Transactions, only: str | None = None) -> None:
         """Makes a released period owed again if the sealed job has finished it anew."""

@@ -7,13 +7,13 @@ from typing import Any
 from .. import _messages as messages
 from .._db import sql
 from .._job.store import job_table, release_note
+from .._job.store.job_table import name_of
 from .._job.store.plan import Plan
-from .._job.store.schema import is_missing
+from .._job.store.schema import can_read
 from .._link.kafka import log
 from . import names
 from .preview import ZERO, Payment, TransferBalance
 from .states import PERHAPS_PAID, State
-from .tables import name_of
 
 
 class ReleasedPeriod:
@@ -24,7 +24,7 @@ class ReleasedPeriod:
 
     def read_seal(self) -> str | None:
         """Returns the seal of the latest release, or None if there was none or this login may not know."""
-        if self._can_read("due") and self._can_read("transfer"):
+        if can_read(self._driver, name_of("due")) and can_read(self._driver, name_of("transfer")):
             return self._select("min(seal)", "due")[0][0] or None
         if release_note.read(self._driver, self._run).exists:
             log.warning(messages.TRANSFERS_UNREADABLE(self._run))
@@ -53,19 +53,6 @@ class ReleasedPeriod:
                 recorded = released.get(key) or payment.amount
             balances.append(TransferBalance(payment, released.get(key, ZERO), state, recorded, first.get(key, ZERO)))
         return balances
-
-    def _can_read(self, table: str) -> bool:
-        """On PostgreSQL this asks for the privilege, because a failed statement would end the transaction."""
-        if sql.dialect(self._driver) == sql.POSTGRESQL:
-            query = "SELECT 1 WHERE has_table_privilege(to_regclass(%s), 'SELECT')"
-            return bool(sql.texts(self._driver, query, name_of(table)))
-        try:
-            sql.rows(self._driver, f"SELECT 1 FROM {name_of(table)} LIMIT 0")
-        except Exception as error:
-            if not is_missing(error):
-                raise
-            return False
-        return True
 
     def _select(self, columns: str, table: str) -> list[list[Any]]:
         query = f"SELECT {columns} FROM {name_of(table)} WHERE run = %s"

@@ -13,7 +13,7 @@ from .._job.sealing.sealed_rows import SealedRows
 from .._job.store import release_note
 from .._job.store.plan import Plan
 from .._job.store.release_note import ReleaseNote
-from . import names
+from . import differences, names
 from .due_amounts import DueAmounts
 
 
@@ -39,13 +39,15 @@ class SealedCopy:
         if is_new:
             rows = SealedRows(self._driver, self.run, self.plan)
             refuse_fault(self.run, find_fault(rows))
-            copy = self.amounts.insert_copy(self.seal, rows.listing_query())
+            copy = self.amounts.insert_copy(self.seal, rows.payable_query())
             self._require_seal(rows, rows.digest(copy))
             currencies = self._check_payments()
             self._write_note(rows.columns.payee, currencies, is_redone=bool(earlier_seals))
             if earlier_seals and len(release_note.read(self._driver, self.run).currencies or []) > 1:
                 self.amounts.keep_if_first(earlier_seals[0])
         self.amounts.replace_earlier(self.seal, earlier_seals)
+        if self.amounts.has_records():
+            differences.ask_to_compare(self._driver, self.run)
         return is_new
 
     def check_old_seal(self) -> None:

@@ -122,7 +122,7 @@ def _read_amounts(sealed: SealedRows, run: str, seal: str) -> dict[str, Decimal]
     """The rows are compared with the seal before and after they are read, because they are in no snapshot."""
     refuse_fault(run, find_fault(sealed))
     digest_before = sealed.digest()
-    rows = sorted(sealed.execute(sealed.listing))
+    rows = sorted(sealed.read_payable())
     if digest_before != seal or sealed.digest() != seal:
         raise Unsendable(messages.SEAL_BROKEN.reason(run, sealed.columns.table))
     for key, amount in rows:

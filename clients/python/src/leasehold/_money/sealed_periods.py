@@ -64,7 +64,7 @@ class SealedPeriods:
         try:
             with self._reading() as driver:
                 sealed = SealedRows(driver, run, plan)
-                rows = sealed.execute(sealed.listing)
+                rows = sealed.read_payable()
                 if sealed.digest() != plan.seal:
                     return None
             amounts = ((names.currency_of(key, plan), Decimal(amount)) for key, amount in rows)

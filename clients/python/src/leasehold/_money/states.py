@@ -7,7 +7,6 @@ class State(enum.Enum):
     UNDECIDED = "undecided"
     RETURNED = "returned"
     REFUSED = "refused"
-    DIFFERS = "differs"
     FAILED = "failed"
     WAITING = "waiting"
     HELD = "held"
@@ -25,6 +24,7 @@ class Verdict(enum.Enum):
     SENT = "sent"
     NOT_SENT = "not_sent"
     PAID_ELSEWHERE = "paid_elsewhere"
+    NEW_ACCOUNT = "new_account"
     RETURNED = "returned"
 
 

@@ -6,8 +6,9 @@ from typing import Any, NamedTuple
 from .. import _messages as messages
 from .._db import sql
 from .._errors import LeaseError
-from .._job.store import job_table, release_note
+from .._job.store import job_table, release_note, schema
 from .._job.store.job_row import JobRow
+from .._job.store.job_table import name_of
 from .._job.store.plan import Plan
 from .._job.store.release_note import ReleaseNote
 from .states import State
@@ -16,11 +17,6 @@ from .transfer_row import NOTICE_ID_CHARACTERS, ReturnNotice, TransferRow
 FIRST_LIST = "first"
 """The `seal` of the first list that a redo has replaced. leasehold_due has it under the run of the release note."""
 _CLOCKS = {sql.POSTGRESQL: "SELECT extract(epoch FROM clock_timestamp())", sql.MYSQL: "SELECT UNIX_TIMESTAMP()"}
-
-
-def name_of(table: str) -> str:
-    """Returns the whole name of a table in transfer_columns.py. The test kit has its own tables."""
-    return job_table.name().removesuffix("job") + table
 
 
 class StoredTransfer(NamedTuple):
@@ -69,7 +65,7 @@ class TransferTables:
             f"FROM (SELECT 1 AS one) one LEFT JOIN {self._records} t ON t.run = %s AND t.payee = %s"
         )
         columns = sql.named(self._driver, query, self._run, seal, key, self._run, key)
-        if "noticed" not in columns:
+        if "account" not in columns:
             raise LeaseError(messages.RECORD_OUTDATED.reason(self._records))
         row = None
         if columns["state"]:
@@ -98,6 +94,14 @@ class TransferTables:
         update = f"UPDATE {self._records} SET {assignments} WHERE run = %s AND payee = %s AND fence = %s AND state = %s"
         return sql.change(self._driver, update, *changed.values(), self._run, key, last.fence, last.state.value) == 1
 
+    def keep_returned(self, key: str, returned_at: str) -> None:
+        """Keeps the facts of the record's present payment, before the record goes on with the next one."""
+        columns = "run, payee, payment, amount, receipt, verdict, resolved_by, seal, sent_at, account"
+        select = f"SELECT {columns}, %s FROM {self._records} WHERE run = %s AND payee = %s"
+        insert = f"INSERT INTO {name_of('returned')} ({columns}, returned_at) {select}"
+        unless_present = schema.unless_present(self._driver, "returned_at")
+        sql.change(self._driver, f"{insert} {unless_present}", returned_at, self._run, key)
+
     def read_notices(self, key: str) -> list[ReturnNotice]:
         query = (
             f"SELECT payment, receipt, reason, noticed_by, sequel FROM {self._returns} "
@@ -115,8 +119,7 @@ class TransferTables:
         ]
 
     def add_notice(self, key: str, payment: int, receipt: str, reason: str) -> None:
-        is_mysql = sql.dialect(self._driver) == sql.MYSQL
-        unless_present = "ON DUPLICATE KEY UPDATE reason = reason" if is_mysql else "ON CONFLICT DO NOTHING"
+        unless_present = schema.unless_present(self._driver, "reason")
         insert = f"INSERT INTO {self._returns} (run, payee, payment, receipt, reason) VALUES (%s, %s, %s, %s, %s)"
         self._execute(f"UPDATE {self._records} SET noticed = 1 WHERE run = %s AND payee = %s", key)
         self._execute(f"{insert} {unless_present}", key, payment, receipt, reason)

@@ -4,6 +4,9 @@ from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from decimal import Decimal
 
+UNEXPORTED = "~file"
+"""The receipt of a transfer that waits for a batch file. The export replaces it by the file's name."""
+
 
 class TransferRefused(Exception):
     """`send` raises it if the bank has refused this transfer, and certainly has not paid."""
@@ -43,3 +46,10 @@ class Transfer:
     """The currency as it was sealed. None if the seal names no currency."""
     earliest_send: datetime = field(default_factory=lambda: datetime.now(timezone.utc), compare=False, repr=False)
     """For `find`: the bank has not got this payment before that time. Search from then until now."""
+    account: str | None = field(default=None, compare=False, repr=False)
+    """The account to pay, if the seal declares one. It is the one that was compared with the approval."""
+
+
+def to_batch_file(transfer: Transfer) -> str:
+    """Give this to a Sender as its `send` if your bank takes files. `leasectl books export` then lists the transfer."""
+    return UNEXPORTED

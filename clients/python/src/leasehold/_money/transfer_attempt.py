@@ -12,12 +12,12 @@ from .._item import Item, is_undone
 from .._job.transactions import OpenTransaction, Transactions
 from .._link.kafka import log
 from .._wire import Json, fields, reason_of
-from . import hold_rechecks, paid_marks, transfer_decision
+from . import differences, hold_rechecks, paid_marks, transfer_decision
 from .held_transfer import HeldTransfer, PayeeChanged, SenderOptions
 from .receipts import UnusableReceipt, receipt_of
 from .states import State
 from .transfer import BankUnavailable, TransferCancelled, TransferRefused
-from .transfer_row import DETAIL_CHARACTERS, TransferRow
+from .transfer_row import DETAIL_CHARACTERS, OTHER_ACCOUNT, STOPPED, TransferRow
 from .transfer_step import ENQUEUE_AGAIN, Answer, Call, End, Function, Step
 
 # The delay before the next attempt doubles each time, from the first value up to the second.
@@ -27,7 +27,6 @@ _REASONS = {
     State.RETURNED: messages.TRANSFER_RETURNED(),
     State.UNDECIDED: messages.TRANSFER_UNDECIDED(),
     State.DISPUTED: messages.TRANSFER_DISPUTED(),
-    State.DIFFERS: messages.TRANSFER_DIFFERS(),
     State.HELD: messages.TRANSFER_HELD(),
     State.WITHHELD: messages.TRANSFER_WITHHELD(),
     State.DROPPED: messages.TRANSFER_CANCELLED(),
@@ -181,6 +180,8 @@ class TransferAttempt:
     def _book(self, call: Call) -> None:
         """Commits the application's `record` or `returned` together with the transfer's record."""
         with self._watching_output(call), self._transaction() as opened:
+            if call.function is Function.RETURNED:
+                self._held.keep_returned(opened.driver)
             self._write(opened.driver, transfer_decision.row_after_booking(call, self._held.facts))
             if is_undone(self._call_booking(opened.connection, call)):
                 raise TypeError(f"{call.function.value} must have done its work when it returns")
@@ -215,8 +216,11 @@ class TransferAttempt:
     # ---- the ending ----
 
     def _end(self, end: End) -> Json | None:
+        if end.row and transfer_decision.may_differ(end.row, self._held.facts):
+            with self._transactions.on_driver() as driver:
+                differences.ask_to_compare(driver, self._held.run)
         if end.state is not State.FAILED:
-            self._item._ending_fields = {"transfer": self._copy_for_coordinator(end)}
+            self._item._ending_fields = {"transfer": self._copy_for_coordinator()}
         if end.state is State.SENT:
             return None if end.row else {"nothing_due": True}
         if end.state is State.WAITING and end.row:
@@ -231,16 +235,18 @@ class TransferAttempt:
     def _reason_of(self, end: End) -> str:
         if end.state is State.REFUSED and end.row and Decimal(end.row.amount) < 0:
             return messages.AMOUNT_NEGATIVE()
-        if end.state is State.DROPPED and self._held.facts.coordinator.stopped:
+        verdict = end.row.verdict if end.row else None
+        if end.state is State.REFUSED and verdict == OTHER_ACCOUNT:
+            return messages.ACCOUNT_CHANGED()
+        if end.state is State.DROPPED and (self._held.facts.coordinator.stopped or verdict == STOPPED):
             return messages.TRANSFER_STOPPED()
         return _REASONS[end.state]
 
-    def _copy_for_coordinator(self, end: End) -> Json:
+    def _copy_for_coordinator(self) -> Json:
         """The receipt and the detail are left out, so that they stay in the application's database."""
         row = self._held.stored_row or TransferRow()
         return fields(
             state=row.state.value,
-            difference=end.difference,
             amount=row.amount,
             currency=row.currency,
             payment=row.payment,

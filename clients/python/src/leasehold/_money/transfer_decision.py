@@ -4,24 +4,24 @@ This is where a second payment is refused. Only two ways lead to `send`, and bot
 payment that the bank certainly does not have, and `_repeat_if_safe` for one that it may have.
 """
 
-from decimal import MAX_PREC, Context, Decimal
+from decimal import Decimal
 
 from .. import _messages as messages
-from .coordinator_record import UNKNOWN, CoordinatorRecord
-from .names import describe_amount
+from .._job.books.accounts import DIGEST_CHARACTERS
+from .coordinator_record import CoordinatorRecord
 from .states import PAID, PERHAPS_PAID, State, Verdict
 from .transfer_facts import TransferFacts
-from .transfer_row import DETAIL_CHARACTERS, ReturnNotice, TransferRow, is_upheld
+from .transfer_row import DETAIL_CHARACTERS, OTHER_ACCOUNT, STOPPED, ReturnNotice, TransferRow, is_upheld
 from .transfer_step import ENQUEUE_AGAIN, Answer, Call, End, Function, Step
 
 # After this many requests with an unknown result under one key, a person decides. They take an hour and a half.
 SENDS_MAX = 25
-_EXACT = Context(prec=MAX_PREC)
+_ABOUT_ACCOUNT = (OTHER_ACCOUNT, Verdict.NEW_ACCOUNT.value)
 
 
 def begin(row: TransferRow, facts: TransferFacts) -> Step:
     """Returns the first step for a record in that state."""
-    is_known_here = facts.due is not None or Decimal(row.amount) != 0
+    is_known_here = facts.due is not None or Decimal(row.amount) != 0 or row.verdict == STOPPED
     if facts.coordinator.reopened and not facts.is_in_outbox and is_known_here:
         return ENQUEUE_AGAIN
     notice = notice_of(row, facts)
@@ -30,7 +30,7 @@ def begin(row: TransferRow, facts: TransferFacts) -> Step:
     if row.state is State.CONFIRMED:
         return Call(Function.RECORD, row)
     if row.state is State.SENT:
-        return Call(Function.RETURNED, row) if notice else _compare_sent(row, facts)
+        return Call(Function.RETURNED, row) if notice else End(State.SENT, row)
     if row.state is State.DISPUTED:
         return End(State.DISPUTED, row)
     if not facts.is_in_outbox:
@@ -64,29 +64,51 @@ def after(call: Call, facts: TransferFacts, answer: Answer, text: str | None = N
 
 def _pay_if_due(row: TransferRow, facts: TransferFacts) -> Step:
     """Decides about a payment that the bank certainly does not have."""
+    if row.verdict == STOPPED:
+        return _follow_early_stop(row, facts)
     if row.state is State.RETURNED and not facts.is_retry:
         return End(State.RETURNED, row)
     if facts.due is None:
         return End(State.WITHHELD)
     due = Decimal(facts.due)
     if due == 0:
-        return _find_difference(row, facts, paid="0") or End(State.SENT)
+        return End(State.SENT)
     is_stopped = facts.coordinator.stopped
     # After the bank's refusal, the payee may have been paid by other means. A negative amount never reached the bank.
     needs_retry = row.state is State.REFUSED and (Decimal(row.amount) >= 0 or is_stopped)
     if needs_retry and not facts.is_retry:
         return End(State.REFUSED, row._replace(amount=facts.due) if due > 0 else row)
+    if facts.account and _is_retried_after_bank(row, facts):
+        row = row._replace(account=facts.account.present)
     row = row._replace(amount=facts.due, currency=facts.currency, receipt=None)
     if due < 0:
         return _refuse_negative(row)
     if row.state in (State.REFUSED, State.DENIED):  # Under the old key, the bank would replay its stored answer.
         row = row._replace(key_number=row.key_number + 1, sends=0, failures=0)
     unsent = row._replace(state=State.UNSENT)
-    if facts.paid_in_other_currency or (is_stopped and facts.coordinator.booked):
-        return _find_difference(unsent, facts, paid="0") or End(State.DROPPED, unsent)
     if is_stopped:
         return End(State.DROPPED, unsent._replace(detail=messages.TRANSFER_STOPPED()))
+    if facts.paid_in_other_currency:
+        detail = messages.CURRENCY_MOVED(facts.paid_in_other_currency)
+        return End(State.REFUSED, row._replace(state=State.REFUSED, detail=detail))
     return Call(Function.HOLD, row if row.state is State.HELD else unsent)
+
+
+def _follow_early_stop(row: TransferRow, facts: TransferFacts) -> Step:
+    """leasectl has recorded the stop as a refusal. It stays one until the release, so that a restore keeps it."""
+    if facts.is_retry:
+        row = row._replace(state=State.UNSENT, verdict=None, detail=None)
+        step = _pay_if_due(row, facts)
+        return step._replace(row=step.row or row)
+    if facts.due is None:
+        return End(State.WITHHELD)
+    return End(State.DROPPED, row._replace(state=State.UNSENT))
+
+
+def _is_retried_after_bank(row: TransferRow, facts: TransferFacts) -> bool:
+    """An operator who retries what the bank has refused or returned expects a corrected account."""
+    has_bank_declined = row.state is State.RETURNED or (row.state is State.REFUSED and row.sent_at is not None)
+    return facts.is_retry and has_bank_declined and row.verdict not in _ABOUT_ACCOUNT
 
 
 def _repeat_if_safe(row: TransferRow, facts: TransferFacts, *, is_safe: bool) -> Step:
@@ -97,7 +119,8 @@ def _repeat_if_safe(row: TransferRow, facts: TransferFacts, *, is_safe: bool) ->
     # A restore may have marked a payment as begun that `_pay_if_due` would never have begun.
     if Decimal(row.amount) < 0:
         return _refuse_negative(row)
-    if facts.paid_in_other_currency:
+    has_other_account = facts.account and facts.account.present != (row.account or facts.account.approved)
+    if facts.paid_in_other_currency or has_other_account:
         return _leave_undecided(row)
     return Call(Function.HOLD, row, may_be_at_bank=True)
 
@@ -125,12 +148,30 @@ def _after_hold(call: Call, facts: TransferFacts, answer: Answer, reason: str | 
         if call.may_be_at_bank:  # The state `held` would say that the bank does not have the payment.
             return End(State.WAITING, row)
         return End(State.HELD, row._replace(state=State.HELD))
-    if call.may_be_at_bank:
-        return call._replace(function=Function.SEND)
+    if call.may_be_at_bank:  # Without `find`, the bank may have made the payment at the earlier request.
+        return Call(Function.SEND, _stamp(row, facts) if facts.has_find else row, may_be_at_bank=True)
+    # A payee who had no account at the approval, and whom the application has held since, may give a first one.
+    has_first_account = row.state is State.HELD and facts.account and not facts.account.approved
+    if not facts.is_account_accepted(row) and not (has_first_account and row.verdict not in _ABOUT_ACCOUNT):
+        return _refuse_other_account(row, facts)
     if row.state is State.HELD:
         row = row._replace(failures=0, detail=None)
-    row = row._replace(state=State.BEGUN, keyed_at=facts.now)
+    if row.verdict in _ABOUT_ACCOUNT:
+        row = row._replace(verdict=None, detail=None)
+    row = _stamp(row, facts)._replace(state=State.BEGUN, keyed_at=facts.now)
     return Call(Function.FIND if facts.has_find else Function.SEND, row)
+
+
+def _stamp(row: TransferRow, facts: TransferFacts) -> TransferRow:
+    """Adds the facts that the books keep of a payment."""
+    return row._replace(seal=facts.seal, sent_at=facts.time, account=facts.account.present if facts.account else None)
+
+
+def _refuse_other_account(row: TransferRow, facts: TransferFacts) -> End:
+    assert facts.account
+    approved, present = facts.account
+    detail = messages.ACCOUNTS_COMPARED(approved[DIGEST_CHARACTERS:], present[DIGEST_CHARACTERS:])
+    return End(State.REFUSED, row._replace(state=State.REFUSED, verdict=OTHER_ACCOUNT, account=present, detail=detail))
 
 
 def _after_find(call: Call, facts: TransferFacts, answer: Answer, receipt: str | None) -> Step:
@@ -138,6 +179,8 @@ def _after_find(call: Call, facts: TransferFacts, answer: Answer, receipt: str |
     # A lookup that finds an earlier payment, which has been returned, says nothing about the present one.
     has_found_returned = any(notice.receipt == receipt and notice.payment < row.payment for notice in facts.notices)
     if answer is Answer.OK and not has_found_returned:
+        if not call.may_be_at_bank:  # The payment is from before this record, so nothing is known of it.
+            row = row._replace(seal=None, sent_at=None, account=None)
         return begin(row._replace(state=State.CONFIRMED, receipt=receipt), facts)
     if call.may_be_at_bank:
         return _repeat_if_safe(row, facts, is_safe=not has_found_returned)
@@ -207,7 +250,7 @@ def _row_after_return(paid: TransferRow, facts: TransferFacts) -> TransferRow:
         detail = messages.RETURN_OF_OTHER_ID(notice.receipt, paid.receipt or "none", notice.reason)
         row = row._replace(state=State.DISPUTED, detail=detail[:DETAIL_CHARACTERS])
     if row.state is State.DISPUTED or is_upheld(paid.payment, facts.notices):  # The payee may still have the money.
-        row = row._replace(receipt=paid.receipt)
+        row = row._replace(receipt=paid.receipt, seal=paid.seal, sent_at=paid.sent_at, account=paid.account)
     elif facts.due and Decimal(facts.due) != 0:
         row = row._replace(amount=facts.due)
     if row.state is State.CONFIRMED:
@@ -232,37 +275,9 @@ def _forget_amount(row: TransferRow) -> TransferRow:
     return row._replace(amount="0", state=State.BEGUN if row.state is State.CONFIRMED else row.state)
 
 
-# ---- differences after a redo ----
+# ---- differences ----
 
 
-def _compare_sent(row: TransferRow, facts: TransferFacts) -> End:
-    """A sent transfer is never sent again. If a redo has changed its amount, operators get the difference."""
-    if facts.due is None:
-        return End(State.SENT, row)
-    if difference := _find_difference(row, facts, paid=row.amount):
-        return difference
-    # A release enqueues a sent transfer only if it has a detail or another amount. So a booked difference keeps its
-    # detail, and is listed again if a later redo returns to the amount that was paid.
-    detail = messages.OTHER_AMOUNT_DUE(row.amount, facts.due) if facts.differs_from_due(row) else None
-    return End(State.SENT, row._replace(detail=detail))
-
-
-def _find_difference(row: TransferRow, facts: TransferFacts, *, paid: str) -> End | None:
-    """Returns None if the payment and what an operator has booked for later periods add up to what is due."""
-    assert facts.due is not None
-    difference = _EXACT.subtract(Decimal(facts.due), Decimal(paid))
-    booked = facts.coordinator.booked
-    if booked is None and row.detail and (row.state is State.SENT or difference != 0):
-        booked = UNKNOWN  # The difference may have been listed and dismissed in an earlier installation.
-    if booked != UNKNOWN and Decimal(booked or 0) == difference:
-        return None
-    if facts.paid_in_other_currency:
-        detail = messages.OTHER_AMOUNT_DUE(facts.paid_in_other_currency, describe_amount(facts.due, facts.currency))
-    else:
-        detail = messages.OTHER_AMOUNT_DUE(paid, facts.due)
-    if booked == UNKNOWN:
-        detail = messages.DIFFERENCE_PERHAPS_BOOKED(detail, f"{difference:f}")
-    elif booked is not None:
-        left_to_book = _EXACT.subtract(difference, Decimal(booked))
-        detail = messages.DIFFERENCE_PARTLY_BOOKED(detail, f"{difference:f}", booked, f"{left_to_book:f}")
-    return End(State.DIFFERS, row._replace(detail=detail), difference=f"{difference:f}")
+def may_differ(row: TransferRow, facts: TransferFacts) -> bool:
+    """Whether a transfer that ends with this record may have changed its period's differences."""
+    return row.payment > 1 or (row.state is State.SENT and facts.differs_from_due(row))

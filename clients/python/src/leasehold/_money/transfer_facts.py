@@ -5,7 +5,14 @@ from decimal import Decimal
 from typing import NamedTuple
 
 from .coordinator_record import CoordinatorRecord
-from .transfer_row import ReturnNotice, TransferRow
+from .transfer_row import OTHER_ACCOUNT, ReturnNotice, TransferRow
+
+
+class AccountMarks(NamedTuple):
+    """A mark is empty if the payee has no account."""
+
+    approved: str
+    present: str
 
 
 class TransferFacts(NamedTuple):
@@ -26,6 +33,17 @@ class TransferFacts(NamedTuple):
     paid_in_other_currency: str | None
     """An amount and a currency that the payee may have got, and that a redo may have moved into this transfer."""
     coordinator: CoordinatorRecord
+    seal: str
+    time: str
+    """The attempt's time, as the books store it."""
+    account: AccountMarks | None
+    """None unless the seal declares accounts, and the transfer may have to be paid."""
+
+    def is_account_accepted(self, row: TransferRow) -> bool:
+        """Whether the approval covers the payee's present account, or an operator has accepted it since."""
+        if self.account is None or self.account.present == self.account.approved:
+            return True
+        return self.account.present == row.account and row.verdict != OTHER_ACCOUNT
 
     def differs_from_due(self, row: TransferRow) -> bool:
         return self.due is not None and Decimal(self.due) != Decimal(row.amount)

@@ -8,6 +8,10 @@ from .states import PAID, State
 NOTICE_ID_CHARACTERS = 200
 RECEIPT_CHARACTERS = 500
 DETAIL_CHARACTERS = 1000
+STOPPED = "stopped"
+"""The `verdict` of a transfer that an operator has stopped before its release."""
+OTHER_ACCOUNT = "other_account"
+"""The `verdict` while a person has not confirmed the record's `account`."""
 
 
 class TransferRow(NamedTuple):
@@ -26,14 +30,19 @@ class TransferRow(NamedTuple):
     """How often the transfer was put off or held. The delay grows with it."""
     receipt: str | None = None
     detail: str | None = None
-    """The text of the last refusal, error, hold or difference."""
+    """The text of the last refusal, error or hold."""
     currency: str | None = None
     payment: int = 1
     """The number of the present payment. It grows with each return."""
     keyed_at: int | None = None
     """When the bank may first have got the present key, in seconds on the database's clock."""
     verdict: str | None = None
-    """What an operator has decided about the payment."""
+    """What an operator has decided about the payment, or one of the values above."""
+    seal: str | None = None
+    """The seal under which the payment was begun. This and the next field are None if they are unknown."""
+    sent_at: str | None = None
+    account: str | None = None
+    """The mark of the account that the payment was last meant for."""
 
     def is_paid_with(self, notice_id: str) -> bool:
         """Whether a notice with that id is about the present payment."""

@@ -46,8 +46,6 @@ class End(NamedTuple):
 
     state: State
     row: TransferRow | None = None
-    difference: str | None = None
-    """What is due less what was paid, if the transfer is listed for that."""
 
 
 Step = Call | End

@@ -9,11 +9,12 @@ from uuid import UUID
 from django.apps import apps
 from django.contrib import admin
 from django.core.exceptions import ImproperlyConfigured, PermissionDenied
-from django.db import DatabaseError, router, transaction
+from django.db import DatabaseError, connections, router, transaction
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.shortcuts import render
 
 from .. import _messages as messages
+from .._books import Books
 from .._errors import LeaseError
 from .._link.kafka import log
 from .._money.review import Review
@@ -78,7 +79,7 @@ class ApprovalAdmin(admin.ModelAdmin):  # type: ignore[misc]
             raise PermissionDenied
         try:
             return self._answer(request)
-        except DatabaseError as error:
+        except (DatabaseError, LeaseError) as error:
             log.exception("the approval page of %s has failed", self.job)
             shown = {"title": f"Payouts of {self.job}", "error": messages.PAGE_FAILED(error)}
             return self._respond(request, HTTPStatus.INTERNAL_SERVER_ERROR, shown)
@@ -117,7 +118,11 @@ class ApprovalAdmin(admin.ModelAdmin):  # type: ignore[misc]
         values = {"approver": request.user if self._fields["approver"].is_relation else request.user.get_username()}
         if "period" in self._fields:
             values["period"] = sealed.period
-        approval, is_new = self.model._default_manager.get_or_create(seal=sealed.seal, defaults=values)
+        books = Books(self.job, kind=self.kind)
+        with transaction.atomic(using=self.database):
+            approval, is_new = self.model._default_manager.get_or_create(seal=sealed.seal, defaults=values)
+            if is_new:
+                books.record_approval(connections[self.database], sealed.period, sealed.seal, request.user.get_username())
         if is_new:
             self.log_addition(request, approval, f"Approved {self.job}/{sealed.period}.")
         return HttpResponseRedirect("?" + urlencode({"period": sealed.period}))

@@ -255,7 +255,9 @@ class Coordinator:
             return
         if data.get("again") and data["reason"] in self.reports.get(run, ("", ""))[1]:
             return
-        if "code" not in data:
+        if "code" not in data and "reason" in data:
+            self._take_back(run, data["reason"].rpartition(" ")[2])
+        elif "code" not in data:
             self.reports.pop(run, None)
         elif (state, data["code"]) == ("finished", "blocked") and self.reports.get(run, ("",))[0] == "changed":
             return
@@ -263,6 +265,11 @@ class Coordinator:
             code, reason = self.reports.get(run, ("", ""))
             adds = code == data["code"] and code in ("changed", "unprotected") and data["reason"] not in reason
             self.reports[run] = Report(data["code"], f"{reason}\n" * adds + data["reason"])
+
+    def _take_back(self, run: tuple[str, str], finding: str) -> None:
+        code, reason = self.reports.pop(run, ("", ""))
+        if others := [line for line in reason.splitlines() if not line.endswith(finding)]:
+            self.reports[run] = Report(code, "\n".join(others))
 
     def _begin_generation(self, kind: str, name: str, last: Record | None, is_item: bool, data: Json) -> Record:
         record = Record(kind, name, is_item, "ready" if is_item else "free", data.get("payload"))

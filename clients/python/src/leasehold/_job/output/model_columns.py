@@ -19,6 +19,15 @@ def targets_of(attribute: Any) -> list[str]:
     return [_name_of_column(key.column) for key in getattr(attribute.expression, "foreign_keys", ())]
 
 
+def table_and_key_of(attribute: Any) -> tuple[str, list[str]]:
+    """Returns the quoted table of a field or a column, and the columns of that table's primary key."""
+    if hasattr(getattr(attribute, "field", None), "model"):
+        options = attribute.field.model._meta
+        return _quoted(options.db_table.strip('"')), [_quoted(options.pk.column)] if options.pk.column else []
+    table = attribute.expression.table
+    return _quoted(table.schema, table.name), [_quoted(column.name) for column in table.primary_key]
+
+
 def sql_of(column: Any) -> str:
     """Returns the SQL of a field or a column. A text is SQL already."""
     text = column if isinstance(column, str) else name_of(column)

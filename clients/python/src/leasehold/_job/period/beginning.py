@@ -104,6 +104,7 @@ class PeriodBeginning:
         log.info("%s continues after %s", held.run, held.record.describe_progress())
         # A completion that was never confirmed may have left these, for options that the job no longer declares.
         plan = replace(row.plan, seal=None, is_seal_checked=False, seal_fault=None, doctor_codes=[])
+        plan = replace(plan, has_statement=False, accounts=None)
         plan = replace(held.job.declare_in(plan, held.period), first_fence=row.require_first_fence())
         if not all(held.record.row_of(part).has_ended for part in held.parts):
             plan = replace(plan, builds=list(dict.fromkeys(plan.builds + held.job.builds)))

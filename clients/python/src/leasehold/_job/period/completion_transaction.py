@@ -7,6 +7,7 @@ from ..._basis import fast_digest
 from ..._link.kafka import log
 from ..._reason import Reason
 from ..._wire import reason_of
+from ..books.closing import close_books
 from ..checks import doctor, paid_marks, readiness, watched_digests
 from ..checks.contradictions import ContradictionCheck
 from ..checks.table_protection import TableProtectionCheck
@@ -32,7 +33,7 @@ class CompletionTransaction:
         rows = held.store.read_in(opened.driver)
         self._row = rows.get(PERIOD, JobRow())
         self.facts = PeriodFacts(held.job, rows)
-        self.plan = self._row.plan
+        self.plan = replace(self._row.plan, has_statement=False)
         """The plan with all that has been found so far. It is stored only if the period is complete."""
 
     def execute(self, input_doubts: list[str]) -> Decision:
@@ -49,6 +50,8 @@ class CompletionTransaction:
                 self._run_check(name, check)
         decision = period_decision.at_end(self.facts)
         if decision.action is Action.FINISH:
+            if self.plan.seal and not self.plan.seal_fault:
+                self._add_books()
             self._add_result(counts)
             self._add_doubts(input_doubts)
             # On MySQL, the period is complete only once its pin has been closed.
@@ -63,9 +66,17 @@ class CompletionTransaction:
         held = self._held
         sealed = SealedRows(self._driver, held.label, self.plan, held.period)
         fault = seal_faults.find_fault(sealed) or seal_faults.find_unpayable(sealed, held.job.exempt)
-        if fault:
-            log.error(messages.UNSENDABLE(f"{held.run} cannot be released, because it", fault))
         self.plan = replace(self.plan, seal=sealed.digest(), is_seal_checked=True, seal_fault=fault)
+        self._log_fault()
+
+    def _add_books(self) -> None:
+        """This comes after the checks, so that a period which fails them takes no entry."""
+        self.plan = close_books(self._driver, self._held.job, self._held.period, self.plan)
+        self._log_fault()
+
+    def _log_fault(self) -> None:
+        if fault := self.plan.seal_fault:
+            log.error(messages.UNSENDABLE(f"{self._held.run} cannot be released, because it", fault))
 
     def _run_check(self, name: str, check: Work) -> None:
         label = f"its check {name}".strip()

@@ -11,6 +11,7 @@ from ..calendar import Period
 from ..output.entries import Name, Sql, condition_in, expression_of, joined
 from ..output.output import Output
 from ..output.table_usage import bare_name
+from ..store import job_table
 from ..store.plan import Plan
 
 # The servers raise these errors for a query that has both an aggregate and a bare column, but no GROUP BY.
@@ -32,6 +33,7 @@ class SealedRows:
         self._driver = driver
         self._dialect = sql.dialect(driver)
         self._run = run
+        self._has_statement = plan.has_statement
         self.output = Output(plan.output, period or plan.period(run.split("/", 2)[2]))
         self.columns = plan.seal_columns
         self.payee = expression_of(self.columns.payee)
@@ -44,6 +46,16 @@ class SealedRows:
 
     def digest(self, copy: Query | None = None) -> str:
         """Computes the seal. If `copy` is given, the payees and amounts come from it instead of the output."""
+        if self._has_statement:
+            return self.digest_with_statement(self._digest_of_output(None), copy)
+        return self._digest_of_output(copy)
+
+    def digest_with_statement(self, digest_of_output: str, copy: Query | None = None) -> str:
+        """The seal of a period with a statement covers both what was earned and what leaves."""
+        payable = digest.of_query(self._driver, *(copy or self.payable_query()))
+        return hashlib.sha256(f"{digest_of_output}\n{payable}".encode()).hexdigest()
+
+    def _digest_of_output(self, copy: Query | None) -> str:
         queries = [copy or self.listing_query()]
         if self.columns.also:
             also = joined(", ", [[expression_of(column)] for column in self.columns.also])
@@ -67,6 +79,16 @@ class SealedRows:
 
     def listing_query(self) -> Query:
         return self.render(self.listing)
+
+    def payable_query(self) -> Query:
+        """Returns a query for what the period pays, with the columns of `listing`. A statement may have changed it."""
+        if not self._has_statement:
+            return self.listing_query()
+        rows = f"{job_table.name_of('statement')} WHERE run = {sql.mark_of(self._driver)} AND paid <> '0'"
+        return f"SELECT payee AS sealed_payee, paid AS sealed_amount FROM {rows}", [job_table.key_of(self._run)]
+
+    def read_payable(self) -> list[list[Any]]:
+        return [list(map(sql.text_of, row)) for row in sql.rows(self._driver, *self.payable_query())]
 
     def query_of_transfer(self, key: str) -> Query:
         """Returns a query for all columns of one transfer's rows."""

@@ -7,6 +7,7 @@ from ... import _backend
 from ..._db import sql
 from ..transactions import Transactions
 from .job_row import JobRow, PeriodState
+from .plan import Plan
 
 OF_JOB = "run LIKE %s ESCAPE '!'"
 """The condition for the rows of a job's periods. `pattern_of` gives its parameter."""
@@ -14,6 +15,11 @@ OF_JOB = "run LIKE %s ESCAPE '!'"
 
 def name() -> str:
     return _backend.current.job_table
+
+
+def name_of(table: str) -> str:
+    """Returns the whole name of a table in shared_sql.py. The test kit has its own tables."""
+    return name().removesuffix("job") + table
 
 
 def key_of(run: str) -> str:
@@ -51,6 +57,13 @@ def read_periods(driver: Any, job: str) -> dict[str, JobRow]:
         for run, state, plan, fences in sql.texts(driver, query, pattern_of(job))
         if run.startswith(prefix)
     }
+
+
+def read_latest_plan(driver: Any, job: str) -> Plan | None:
+    """Returns the plan of the period that has finished last."""
+    rows = f"{name()} WHERE part = '' AND state = 'finished' AND {OF_JOB}"
+    found = sql.texts(driver, f"SELECT last_position, fences FROM {rows} ORDER BY fence DESC LIMIT 1", pattern_of(job))
+    return JobRow(position=found[0][0], fences=found[0][1]).plan if found else None
 
 
 def has_attempts(transactions: Transactions, job: str) -> bool:

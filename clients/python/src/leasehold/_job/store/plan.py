@@ -91,6 +91,10 @@ class Plan:
     """Why the amounts may be wrong. A release waits until an operator has dismissed them."""
     seal: str | None = None
     """The digest of the payees and their amounts."""
+    has_statement: bool = False
+    """Whether the sealed amounts are those of leasehold_statement, and not of the output alone."""
+    accounts: str | None = None
+    """The query for the payees' accounts, in this database's dialect."""
     is_seal_checked: bool = False
     """Whether the sealed list was checked against its rows. Release 0.6.0 did not check it."""
     seal_fault: str | None = None
@@ -189,6 +193,8 @@ _KEYS = {
     "totals": "totals",
     "watched_digests": "watched",
     "seal": "seal",
+    "has_statement": "statement",
+    "accounts": "accounts",
     "is_seal_checked": "seal_checked",
     "seal_fault": "unsendable",
     "doctor_codes": "lacks",

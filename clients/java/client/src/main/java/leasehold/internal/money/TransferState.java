@@ -7,7 +7,6 @@ public enum TransferState {
     UNDECIDED(Bank.MAYBE),
     RETURNED(Bank.NO),
     REFUSED(Bank.NO),
-    DIFFERS(Bank.YES),
     FAILED(Bank.MAYBE),
     WAITING(Bank.MAYBE),
     HELD(Bank.NO),
@@ -23,7 +22,7 @@ public enum TransferState {
     /** Whether the bank has the money. */
     public enum Bank { NO, MAYBE, YES }
 
-    public enum Verdict { SENT, NOT_SENT, PAID_ELSEWHERE, RETURNED }
+    public enum Verdict { SENT, NOT_SENT, PAID_ELSEWHERE, NEW_ACCOUNT, RETURNED }
 
     public final Bank bank;
 

@@ -11,7 +11,6 @@ public interface Messages {
     Message TRANSFER_UNDECIDED = new Message("transfer_undecided", "the bank may or may not have made it");
     Message TRANSFER_REFUSED = new Message("transfer_refused", "refused, and nothing was paid");
     Message TRANSFER_RETURNED = new Message("transfer_returned", "the bank has returned it");
-    Message TRANSFER_DIFFERS = new Message("transfer_differs", "it was paid with another amount than is due now");
     Message UNPROTECTED_READ = new Message("unprotected_read", "its chunks read {0}, which is neither guarded nor watched, so an edit could mix two states of it in one period. Guard or watch it, or list it in the job's exempt");
     Message UNPROTECTED_READ_REHEARSED = new Message("unprotected_read", "its chunks read {0}. Unless production guards that table, every period is reported, and a sealed one is not released. If no amount depends on it, add {1}. Otherwise add {2}, or guard it and name it in the rehearsal's guarded");
     Message UPDATED_APART = new Message("updated_apart", "its chunks update {0} in another transaction, so a crash can repeat or lose that change. Check those rows, and update them in the chunk's transaction, or list the table in the job's exempt");
@@ -59,6 +58,9 @@ public interface Messages {
     Message RELEASE_UNCOMPARED = new Message("release_outdated", "{0} is approved, and waits until the job's next call has compared its input once more. To avoid that wait, call the job just before the release, in the same process");
     Message PAYOUTS_EDITED = new Message("payouts_edited", "nobody can approve {0}, because its rows in {1} have changed since they were sealed");
     Message REDO_IN_DOUBT = new Message("redo_in_doubt", "no money is released, because {0}");
+    Message DIFFERENCES = new Message("differences", "what it has paid differs from what is due, for {0} of its payees (list {1})");
+    Message PAYS_DEBTOR = new Message("pays_debtor", "it would pay '{0}' and {1} more without deducting what an earlier period has paid them too much");
+    Message ACCOUNT_CHANGED = new Message("account_changed", "not sent, because the payee's account has changed since the approval");
     Message PAID_MARKS_LOST = new Message("paid_marks_lost", "its redo has replaced the rows of {0} that the Sender's record had changed, so paid payees may look unpaid there. Pay nobody from those rows");
     Message UNSENDABLE = new Message("unsendable", "{0} {1}. Correct the job or its input, and redo the period");
     Message UNSEALED = new Message("unsendable", "{0} finished without a seal: declare one in that job, for later periods. Send this one with the code that sent the periods before it. If there is none, see leasectl stuck");
@@ -168,11 +170,25 @@ public interface Messages {
     Message REDONE_IN_RELEASE = new Message(null, "{0} was started over during its release");
     Message CURRENCY_UNUSABLE = new Message(null, "has the unusable currency {0} for the payee '{1}': a currency has 1 to 12 letters or digits");
     Message CURRENCIES_MANY = new Message(null, "has more than {0} currencies: check the seal's currency column");
-    Message OTHER_AMOUNT_DUE = new Message(null, "{0} was sent, and {1} is due");
+    Message CURRENCY_MOVED = new Message(null, "not sent, because a redo may have moved paid money into it: {0} was sent");
     Message AMOUNT_PERHAPS = new Message(null, "perhaps {0}");
     Message AMOUNT_UNKNOWN = new Message(null, "some");
-    Message DIFFERENCE_PARTLY_BOOKED = new Message(null, "{0}. Your corrections must add up to {1}; {2} was dismissed as booked, so {3} is left to book");
-    Message DIFFERENCE_PERHAPS_BOOKED = new Message(null, "{0}. Your corrections must add up to {1}; look for any that you have booked before");
+    Message ACCOUNTS_COMPARED = new Message(null, "the approved account ends with '{0}', and the present one with '{1}'");
+    Message ACCOUNT_QUERY_INVALID = new Message(null, "a seal's account is a query with the columns payee and account, such as SELECT id AS payee, account FROM seller");
+    Message ACCOUNT_REPEATED = new Message(null, "has several accounts for the payee '{0}': let the seal's account give one row for each payee");
+    Message ACCOUNTS_MISSING = new Message(null, "has an account for none of its payees: let the seal's account give the same ids as its payee");
+    Message MINIMUM_INVALID = new Message(null, "a seal's minimum is a decimal number that is not negative. With a currency, it is 0 or one number for each currency");
+    Message BALANCE_WITHOUT_CURRENCY = new Message(null, "has a balance for '{0}' without a currency: move it with two corrections, one of them in the right currency");
+    Message BOOKS_CHANGED = new Message(null, "another period of {0} has been sealed meanwhile; the next attempt goes on");
+    Message BOOKS_MISSING = new Message(null, "the table {0} cannot be used: run 'leasectl apply' with [transfers] and the application's login in the set-up file");
+    Message JOB_UNSEALED = new Message(null, "this database has no job {0} with a seal: give the name and the kind of the job that computes the payouts");
+    Message CORRECTION_INVALID = new Message(null, "a correction needs a reason of at most 1,000 characters, an author of at most 200, and a key of at most 100 that does not begin with ~");
+    Message CORRECTION_AMOUNT = new Message(null, "invalid amount {0}: give an exact decimal number that the currency can pay");
+    Message CORRECTION_PAYEE = new Message(null, "invalid payee {0}: give the id as the seal of {1} has it");
+    Message CORRECTION_CURRENCY = new Message(null, "a correction of {0} needs a currency if its seal names one, and otherwise has none");
+    Message CORRECTION_PERIOD = new Message(null, "{0} has not finished, so no correction can make up for it");
+    Message CORRECTION_REPEATED = new Message(null, "the payee '{0}' has a correction of {1} with the key {2} already: to change it, book another");
+    Message APPROVAL_OUTDATED = new Message(null, "{0} is not finished with that seal, so the approval is not recorded");
     Message TRANSFER_STOPPED = new Message(null, "not sent, because an operator has stopped it; only a retry sends it");
     Message TRANSFER_ENQUEUED_AGAIN = new Message(null, "it had left the outbox before the operator's command, so it is enqueued again");
     Message RETURN_OF_SEVERAL = new Message(null, "several payments in this database have the bank's id {0}, so a return needs the reference");
@@ -246,5 +262,5 @@ public interface Messages {
     Message NAME_INVALID = new Message(null, "invalid name {0}: use 1 to {1} bytes of UTF-8 without control characters");
     Message INPUT_CACHED = new Message(null, "a cache keeps the old value beyond its attempt, such as {0} or a field. Read the value anew in each attempt");
     Message INPUT_UNPROTECTED = new Message(null, "{0} is neither guarded nor watched, so the job does not notice the edit. Add its guard's type to reads, or watch it. If it is guarded already, name it in the rehearsal's guarded; if it never changes, in the job's exempt");
-    java.util.Set<String> CODES = java.util.Set.of("amount_negative", "awaiting_approval", "basis_changed", "blind_start_over", "check_failed", "clock_ahead", "code_changed", "column_not_indexed", "column_unchecked", "column_undeclared", "copies_remain", "default_not_kept", "deletes_at_once", "django_cleanup", "django_untested", "earlier_closed", "earlier_redone", "file_archived", "file_lost", "finished_in_copy", "foreign_rows", "input_changed", "items_skipped", "keys_differ", "late_rows", "must_keep", "name_taken", "no_calendar", "no_check", "no_outbox", "no_outbox_possible", "no_output", "not_from_outbox", "older_version", "orphans_in_doubt", "outbox_denied", "outbox_held", "output_gone", "outside_chunks", "paid_before", "paid_marks_lost", "payee_changed", "payouts_edited", "period_respelled", "position_repeats", "protection_unchecked", "quarantine_off", "read_in_replica", "receipt_unusable", "record_left_over", "record_lost", "record_outdated", "redo_in_doubt", "redo_other_rates", "redo_overpays", "redo_pays_carried", "redo_pays_corrected", "release_in_doubt", "release_outdated", "sent_by_earlier_code", "step_failed", "storage_by_row", "store_down", "store_unfit", "successor_missing", "tables_unseen", "thumbnails_stay", "too_late", "too_many_periods", "transfer_differs", "transfer_refused", "transfer_returned", "transfer_undecided", "uncompared_commits", "undiscarded_write", "unprotected_read", "unsendable", "updated_apart", "writer_repeats", "wrong_store", "zone_changed", "zone_mismatch");
+    java.util.Set<String> CODES = java.util.Set.of("account_changed", "amount_negative", "awaiting_approval", "basis_changed", "blind_start_over", "check_failed", "clock_ahead", "code_changed", "column_not_indexed", "column_unchecked", "column_undeclared", "copies_remain", "default_not_kept", "deletes_at_once", "differences", "django_cleanup", "django_untested", "earlier_closed", "earlier_redone", "file_archived", "file_lost", "finished_in_copy", "foreign_rows", "input_changed", "items_skipped", "keys_differ", "late_rows", "must_keep", "name_taken", "no_calendar", "no_check", "no_outbox", "no_outbox_possible", "no_output", "not_from_outbox", "older_version", "orphans_in_doubt", "outbox_denied", "outbox_held", "output_gone", "outside_chunks", "paid_before", "paid_marks_lost", "payee_changed", "payouts_edited", "pays_debtor", "period_respelled", "position_repeats", "protection_unchecked", "quarantine_off", "read_in_replica", "receipt_unusable", "record_left_over", "record_lost", "record_outdated", "redo_in_doubt", "redo_other_rates", "redo_overpays", "redo_pays_carried", "redo_pays_corrected", "release_in_doubt", "release_outdated", "sent_by_earlier_code", "step_failed", "storage_by_row", "store_down", "store_unfit", "successor_missing", "tables_unseen", "thumbnails_stay", "too_late", "too_many_periods", "transfer_refused", "transfer_returned", "transfer_undecided", "uncompared_commits", "undiscarded_write", "unprotected_read", "unsendable", "updated_apart", "writer_repeats", "wrong_store", "zone_changed", "zone_mismatch");
 }

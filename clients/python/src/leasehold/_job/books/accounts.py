@@ -1,0 +1,115 @@
+"""Notes the payees' accounts for a seal, and reads them again for a transfer. Only marks are stored, never a number."""
+
+import hashlib
+import re
+from typing import Any, NamedTuple
+
+from ... import _messages as messages
+from ..._db import sql
+from ..output.model_columns import name_of, table_and_key_of
+from ..sealing.sealed_rows import SealedRows
+from ..store import job_table, shared_sql
+
+DIGEST_CHARACTERS = 16  # A mark has so many characters of a digest, and then the account's last four.
+
+
+class AccountQuery(NamedTuple):
+    """A seal's option `account`."""
+
+    text: str
+    has_standard_quotes: bool
+
+    @classmethod
+    def of(cls, option: object) -> "AccountQuery | None":
+        if option is None:
+            return None
+        if isinstance(option, str) and re.search(r"(?is)select\b.*\bpayee\b", option):
+            return cls(option.strip().removesuffix(";"), has_standard_quotes=False)
+        column = name_of(option)
+        table, keys = table_and_key_of(option) if column else ("", [])
+        if len(keys) != 1:
+            raise ValueError(messages.ACCOUNT_QUERY_INVALID())
+        return cls(f"SELECT {keys[0]} AS payee, {column} AS account FROM {table}", has_standard_quotes=True)
+
+    def for_server(self, driver: Any) -> str:
+        needs_backticks = self.has_standard_quotes and sql.dialect(driver) == sql.MYSQL
+        return self.text.replace('"', "`") if needs_backticks else self.text
+
+
+class Account(NamedTuple):
+    """A payee's present account."""
+
+    number: str | None
+    mark: str
+    """It is empty if the payee has no account."""
+
+
+class Accounts:
+    """The accounts that a plan's query gives, in the driver's open transaction."""
+
+    def __init__(self, driver: Any, query: str) -> None:
+        self._driver = driver
+        self._mark = sql.mark_of(driver)
+        self._dialect = sql.dialect(driver)
+        self._table = job_table.name_of("account")
+        self._declared = f"({query if self._mark == '?' else query.replace('%', '%%')}\n) declared"
+
+    def note(self, sealed: SealedRows, run: str, seal: str) -> str | None:
+        """Stores the marks of the seal's payees in place of earlier ones. Returns a fault of the list, or None."""
+        listing, parameters = sealed.payable_query()
+        payee = self._as_text("payee")
+        listed = f"SELECT {self._as_text(self._payee_of_key(sealed))} FROM ({listing}) listed"
+        rows = f"FROM {self._declared} WHERE {payee} IN ({listed})"
+        repeated = f"SELECT min({payee}) {rows} GROUP BY {payee} HAVING count(*) > {self._mark} LIMIT 1"
+        if found := sql.rows(self._driver, repeated, [*parameters, 1]):
+            return messages.ACCOUNT_REPEATED(sql.text_of(found[0][0]))
+        key = job_table.key_of(run)
+        sql.change(self._driver, f"DELETE FROM {self._table} WHERE run = %s AND seal = %s", key, seal)
+        values = f"{self._mark}, {self._mark}, {payee}, {self._mark_expression()}"
+        insert = f"INSERT INTO {self._table} (run, seal, payee, account) SELECT {values} {rows}"
+        sql.rows(self._driver, insert, [key, seal, *parameters])
+        if not self.are_noted(run, seal) and sql.rows(self._driver, f"{listed} LIMIT {self._mark}", [*parameters, 1]):
+            return messages.ACCOUNTS_MISSING()
+        return None
+
+    def are_noted(self, run: str, seal: str) -> bool:
+        query = f"SELECT 1 FROM {self._table} WHERE run = %s AND seal = %s LIMIT 1"
+        return bool(sql.texts(self._driver, query, job_table.key_of(run), seal))
+
+    def read_noted(self, run: str, seal: str, payee: str) -> str:
+        query = f"SELECT account FROM {self._table} WHERE run = %s AND seal = %s AND payee = %s"
+        rows = sql.texts(self._driver, query, job_table.key_of(run), seal, payee)
+        return rows[0][0] if rows else ""
+
+    def read(self, payee: str) -> Account | None:
+        """Returns None unless the query has exactly one row for the payee."""
+        columns = f"{self._as_text('payee')}, {self._as_text('account')}, {self._mark_expression()}"
+        rows = sql.rows(self._driver, f"SELECT {columns} FROM {self._declared} WHERE payee = {self._mark}", [payee])
+        texts = [list(map(sql.text_of, row)) for row in rows]
+        accounts = [Account(number, mark) for found, number, mark in texts if found == payee]  # MySQL compares loosely.
+        return accounts[0] if len(accounts) == 1 else None
+
+    def _as_text(self, value: str) -> str:
+        if self._dialect == sql.MYSQL:
+            return f"CAST({value} AS CHAR(200) CHARACTER SET utf8mb4) COLLATE utf8mb4_bin"
+        return f"CAST({value} AS VARCHAR)"
+
+    def _payee_of_key(self, sealed: SealedRows) -> str:
+        if sealed.currency is None:
+            return "sealed_payee"
+        if self._dialect:
+            return "REGEXP_REPLACE(sealed_payee, '/[^/]*$', '')"
+        self._driver.create_function("leasehold_payee", 1, lambda key: key.rpartition("/")[0])
+        return "leasehold_payee(sealed_payee)"
+
+    def _mark_expression(self) -> str:
+        if self._dialect:
+            return shared_sql.ACCOUNT_MARK_MYSQL if self._dialect == sql.MYSQL else shared_sql.ACCOUNT_MARK
+        self._driver.create_function("leasehold_mark", 2, _mark_on_sqlite)
+        return "leasehold_mark(payee, CAST(account AS VARCHAR))"
+
+
+def _mark_on_sqlite(payee: object, account: str | None) -> str:
+    if not account:
+        return ""
+    return hashlib.sha256(f"{payee}/{account}".encode()).hexdigest()[:DIGEST_CHARACTERS] + account[-4:]

@@ -1,0 +1,156 @@
+"""Writes a period's statement: it takes over balances and entries, and splits each payee's sum into paid and carried.
+
+The statements of a job form a chain, in the order in which they were first written. Each brings what the one before has
+carried. A redo keeps what its period has taken. If a later statement exists, a changed balance becomes a new entry.
+"""
+
+import json
+from collections import defaultdict
+from decimal import Decimal
+from typing import Any
+
+from ... import _messages as messages
+from ..._db import sql
+from ..._errors import NotCommitted
+from ..._wire import parse_object
+from ..sealing.sealed_rows import Query
+from ..store import job_table, release_note, schema
+from ..store.job_store import JobStore
+from .balance import EXACT, ZERO, Balance, Minimums, text_of
+from .entries import Entries, Entry, EntryType
+from .statement_rows import PayeeRange, StatementRow, StatementRows
+
+_OWN_OPEN_CHANGES = "origin = %s AND period = '' AND type = 'carried'"
+
+
+def read_last_period(driver: Any, job: str) -> str | None:
+    """Returns the period at the end of the job's chain."""
+    last: str | None = parse_object(JobStore(_run_of_chain(job)).read_period_in(driver).position).get("last")
+    return last
+
+
+def has_books(driver: Any, job: str) -> bool:
+    """Once a job has an entry or a balance, each of its periods gets a statement, whatever its seal declares."""
+    return read_last_period(driver, job) is not None or Entries(driver, job).has_any()
+
+
+def give_back(driver: Any, run: str) -> None:
+    """Lets an abandoned period carry all that it has taken, and earn nothing. A released one has paid some of it."""
+    job = "/".join(run.split("/")[:2])
+    if has_books(driver, job) and StatementRows(driver, run).exist() and not release_note.read(driver, run).exists:
+        StatementWriter(driver, run, minimums=None, has_currency=False).write(earned=None)
+
+
+def _run_of_chain(job: str) -> str:
+    return job.replace("/", "/~books/", 1)
+
+
+class StatementWriter:
+    """It works in the driver's open transaction, on a page of payees at a time."""
+
+    def __init__(self, driver: Any, run: str, *, minimums: Minimums | None, has_currency: bool) -> None:
+        """Without `minimums`, the statement pays nobody."""
+        kind, name, self._period = run.split("/", 2)
+        self._driver = driver
+        self._run = run
+        self._job = f"{kind}/{name}"
+        self._minimums = minimums
+        self._has_currency = has_currency
+        self._rows = StatementRows(driver, run)
+        self._entries = Entries(driver, self._job)
+        self._zeros: dict[str | None, Decimal] = {}
+
+        self._chain = JobStore(_run_of_chain(self._job)).read_period_in(driver)
+        last_period = parse_object(self._chain.position).get("last")
+        self._is_redo = last_period == self._period or self._rows.exist()
+        self._has_successor = self._is_redo and last_period != self._period
+        self._last_period = last_period if self._has_successor else self._period
+        source = run.replace("/", "/~former/", 1) if self._is_redo else f"{self._job}/{last_period or ''}"
+        self._source = StatementRows(driver, source)
+        """The statement that says what is brought: the previous period's, or in a redo this period's former one."""
+
+    def write(self, earned: Query | None) -> None:
+        self._claim_chain()
+        if self._is_redo:
+            self._rows.move_to(self._source)
+        if earned:
+            self._rows.insert_earned(earned)
+            self._entries.reverse_corrections_of(self._period)
+        if not release_note.read(self._driver, self._run).exists:  # A paid payee would not get a further entry.
+            self._entries.take_open(self._period)
+        after: str | None = ""
+        while after is not None:
+            payees = self._next_range(after)
+            self._write_range(payees)
+            after = payees.last
+        if self._is_redo:
+            self._source.delete()
+
+    def _claim_chain(self) -> None:
+        """Locks the chain's row. It raises if another period has changed the chain since this transaction read it."""
+        table, key = job_table.name(), job_table.key_of(_run_of_chain(self._job))
+        insert = f"INSERT INTO {table} (run, part, fence, commits, state) VALUES (%s, '', 0, 0, 'finished')"
+        sql.change(self._driver, f"{insert} {schema.unless_present(self._driver, 'run')}", key)
+        update = f"UPDATE {table} SET commits = commits + 1, last_position = %s WHERE run = %s AND part = ''"
+        note = json.dumps({"last": self._last_period}, ensure_ascii=False)
+        if sql.change(self._driver, f"{update} AND commits = %s", note, key, self._chain.commits) != 1:
+            raise NotCommitted(messages.BOOKS_CHANGED(self._job))
+
+    def _next_range(self, after: str) -> PayeeRange:
+        payees = self._source.narrow(self._rows.narrow(PayeeRange(after)))
+        taken = f"{job_table.name_of('entry')} WHERE job = %s AND period = %s"
+        return payees.narrowed(self._driver, taken, job_table.key_of(self._job), self._period)
+
+    def _write_range(self, payees: PayeeRange) -> None:
+        stored = {row.payee: row for row in self._rows.read(payees.condition, *payees.values)}
+        balances = self._read_balances(payees)
+        changed_rows, changed_balances = [], []
+        for payee in stored.keys() | balances.keys():
+            row = stored.get(payee)
+            balance = balances[payee]
+            currency = payee.rpartition("/")[2] if self._has_currency else None
+            balance.earned = Decimal(row.earned) if row else self._zero_of(currency)
+            paid, carried = balance.split(self._minimums.of_currency(currency) if self._minimums else Decimal("Inf"))
+            if row and paid == balance.earned and not (balance.brought or balance.corrections or balance.handed_on):
+                continue
+            amounts = [text_of(amount) for amount in (balance.brought, balance.corrections, paid, carried)]
+            changed_rows.append(StatementRow(payee, *amounts[:2], row.earned if row else "0", *amounts[2:]))
+            if self._has_successor and carried != balance.handed_on:
+                change = EXACT.subtract(carried, balance.handed_on)
+                key = f"~carried/{self._chain.commits}"
+                changed_balances.append(Entry(payee, key, EntryType.CARRIED, change, origin=self._period))
+        self._rows.write(changed_rows)
+        if self._has_successor:
+            self._entries.delete(f"{_OWN_OPEN_CHANGES} AND {payees.condition}", self._period, *payees.values)
+            self._entries.add(changed_balances)
+
+    def _read_balances(self, payees: PayeeRange) -> defaultdict[str, Balance]:
+        """Returns all that the payees have in this period besides their earnings."""
+        balances = defaultdict[str, Balance](Balance)
+        taken = self._entries.read(f"period = %s AND {payees.condition}", self._period, *payees.values)
+        if self._is_redo:
+            self._add_former(balances, payees)
+        else:
+            for row in self._source.read(f"carried <> '0' AND {payees.condition}", *payees.values):
+                balances[row.payee].brought = Decimal(row.carried)
+        for entry in taken:
+            balance = balances[entry.payee]
+            balance.corrections = EXACT.add(balance.corrections, entry.amount)
+            balance.is_final |= entry.type is EntryType.FINAL and self._minimums is not None
+        return balances
+
+    def _add_former(self, balances: defaultdict[str, Balance], payees: PayeeRange) -> None:
+        has_balance = "(brought <> '0' OR carried <> '0')"
+        for row in self._source.read(f"{has_balance} AND {payees.condition}", *payees.values):
+            balances[row.payee].brought = Decimal(row.brought)
+            balances[row.payee].handed_on = Decimal(row.carried) if self._has_successor else ZERO
+        for entry in self._entries.read(f"{_OWN_OPEN_CHANGES} AND {payees.condition}", self._period, *payees.values):
+            balance = balances[entry.payee]
+            balance.handed_on = EXACT.subtract(balance.handed_on, entry.amount)
+
+    def _zero_of(self, currency: str | None) -> Decimal:
+        """Returns 0 with the decimals of the period's earnings, so that `send` gets every amount in the same form."""
+        if currency not in self._zeros:
+            rows = self._rows.read("earned <> '0' AND payee LIKE %s LIMIT 1", f"%/{currency}" if currency else "%")
+            self._zeros[currency] = abs(Decimal(rows[0].earned) * 0) if rows else ZERO
+        return self._zeros[currency]
