@@ -47,6 +47,8 @@ extern const struct cli_command command_retire;
 extern const struct cli_command command_start_over;
 extern const struct cli_command command_close;
 extern const struct cli_command command_transfer_count, command_transfer_ls, command_transfer_resolve;
+extern const struct cli_command command_books_payments, command_books_statement, command_books_entries;
+extern const struct cli_command command_books_correct, command_books_differences, command_books_export;
 extern const struct cli_command command_jobs;
 extern const struct cli_command command_workers;
 extern const struct cli_command command_dlq_show;

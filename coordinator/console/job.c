@@ -185,7 +185,7 @@ static void append_counts(const struct report_rows *counts, struct buf *page) {
         bool needs_operator;
     } shown[] = {{"amount", false},   {"sent", false},   {"waiting", false}, {"held", false},
                  {"withheld", false}, {"refused", true}, {"returned", true}, {"undecided", true},
-                 {"differs", true},   {"failed", true},  {"dropped", false}, {"purged", false}};
+                 {"failed", true},  {"dropped", false}, {"purged", false}};
     const struct report *report = counts->report;
     const char *values[OUTPUT_COLUMNS_MAX];
     bool only_period[OUTPUT_COLUMNS_MAX] = {false};

@@ -82,7 +82,7 @@ static const struct metric_row rows[ROWS] = {
     [ITEMS_DIED] = {.name = "lease_items_died", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "Items that used up their attempts within the last hour and are not dismissed"},
     [ITEMS_DEAD] = {.name = "lease_items_dead", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "The same at any time, up to 100000 in all"},
     [TRANSFERS_STOPPED] = {.name = "lease_transfers_stopped", .type = METRIC_GAUGE, .labels = {"kind", "problem"},
-                           .help = "Those of the dead items that are transfers, by their problem: transfer_refused, transfer_returned, transfer_undecided or transfer_differs"},
+                           .help = "Those of the dead items that are transfers, by their problem: transfer_refused, transfer_returned or transfer_undecided"},
     [BRAKED] = {.name = "lease_kind_braked", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "1 while only probes are granted"},
     [OVER_BUDGET] = {.name = "lease_kind_over_budget", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "1 while the budget has paused the kind"},
     [LEASES] = {.name = "lease_leases", .type = METRIC_GAUGE, .labels = {"kind", "condition"}, .help = "Leases, by kind and condition; estimated above 100000. More than 1000 finished or cancelled ones may have been counted 15 minutes ago"},

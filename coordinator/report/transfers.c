@@ -58,7 +58,6 @@ static const struct output_column count_columns[] = {
     {"sent", "SENT", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"refused", "REFUSED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"undecided", "UNDECIDED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
-    {"differs", "DIFFERS", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"withheld", "WITHHELD", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"failed", "FAILED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"dropped", "DROPPED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},

@@ -245,13 +245,6 @@ groups:
           summary: '{{ $value }} transfers of {{ $labels.kind }} may or may not have been paid'
           description: Calls of the bank have ended without an answer. They are not sent again until a person decides.
           runbook: '"leasectl stuck" lists them. Look at the statement of the bank, and record each verdict with "leasectl transfer resolve". Do not pay one by hand before that.'
-      - alert: LeaseholdTransferDiffers
-        expr: (max by (kind) (lease_transfers_stopped{problem="transfer_differs"}) or vector(0)) > 0
-        labels: {severity: warning}
-        annotations:
-          summary: '{{ $value }} payees of {{ $labels.kind }} are due another amount than they got'
-          description: A period was redone after these payees had been paid.
-          runbook: '"leasectl stuck" lists them. Book each difference for a later period, and then dismiss the transfer.'
       - alert: LeaseholdItemsDie
         expr: max by (kind) (lease_items_dead - on (instance, kind) (sum by (instance, kind) (lease_transfers_stopped) or on (instance, kind) 0 * lease_items_dead)) > 0
         labels: {severity: warning}

@@ -16,7 +16,7 @@ BEGIN
   END IF;
   RETURN l.state <> 'finished'
       OR EXISTS (SELECT FROM lease.transfer_payment t
-                  WHERE t.lease = l.lease AND t.kind = l.kind AND (t.payment > 1 OR t.booked IS NOT NULL OR t.is_stopped OR t.is_paid_elsewhere))
+                  WHERE t.lease = l.lease AND t.kind = l.kind AND (t.payment > 1 OR t.is_stopped OR t.is_paid_elsewhere))
       OR (l.payload ->> 'seal' <> (SELECT s.seal FROM lease.seals_of_transfer(l.lease) s ORDER BY s.number LIMIT 1)) IS TRUE;
 END
 $$;

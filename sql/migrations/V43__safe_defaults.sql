@@ -13,4 +13,14 @@ DROP FUNCTION IF EXISTS lease.with_older_ending(lease.transfer_payment, lease.le
 ALTER TABLE lease.kind ADD COLUMN overdue_after_ms bigint NOT NULL DEFAULT 43200000;
 COMMENT ON COLUMN lease.kind.overdue_after_ms IS 'A grant that is still renewed after this long is reported. 0: never.';
 
+-- A difference is no longer a state of a transfer. One that was dismissed is shown as what its record says. Any other is listed as
+-- failed, and its retry lets the release report the period. The application's record keeps both amounts in its detail.
+UPDATE lease.lease l
+   SET health.code = CASE WHEN l.dismissed_at IS NULL THEN NULL
+                          WHEN EXISTS (SELECT FROM lease.transfer_payment t WHERE t.lease = l.lease AND t.kind = l.kind AND t.state = 'unsent')
+                          THEN 'dropped' ELSE 'sent' END
+ WHERE l.state = 'dead' AND (l.health).code = 'differs';
+ALTER TABLE lease.transfer_payment DROP COLUMN difference, DROP COLUMN booked;
+DROP FUNCTION IF EXISTS lease.adopt_differences(json, json);
+
 RESET ROLE;

@@ -7,7 +7,7 @@ SET LOCAL ROLE lease_owner;
 CREATE OR REPLACE VIEW lease.transfers AS
   SELECT l.kind, l.lease,
          CASE WHEN l.state = 'finished' THEN 'sent'
-              WHEN l.state = 'dead' AND (l.health).code IN ('withheld', 'held', 'waiting') THEN (l.health).code
+              WHEN l.state = 'dead' AND (l.health).code IN ('withheld', 'held', 'waiting', 'sent') THEN (l.health).code
               WHEN l.state = 'cancelled' OR l.dismissed_at IS NOT NULL THEN 'dropped'
               WHEN l.state = 'dead' THEN coalesce((l.health).code, 'failed')
               WHEN l.payload ->> 'held' = 'true' AND (l.since IS NULL OR l.state = 'held') THEN 'held'
@@ -158,7 +158,8 @@ COMMENT ON VIEW lease.open_releases IS 'The released periods that have transfers
 CREATE OR REPLACE VIEW lease.transfer_counts AS
   SELECT r.kind, r.lease, r.job, r.released, n.waiting + CASE a.absent_are WHEN 'waiting' THEN n.absent ELSE 0 END AS waiting,
          n.sent + CASE a.absent_are WHEN 'sent' THEN n.absent ELSE 0 END AS sent,
-         n.refused, n.undecided, n.differs, n.failed, n.dropped, CASE a.absent_are WHEN 'purged' THEN n.absent ELSE 0 END AS purged,
+         n.refused, n.undecided, 0::bigint AS differs,   -- The coordinators of 0.9.0 select this during a rolling upgrade.
+         n.failed, n.dropped, CASE a.absent_are WHEN 'purged' THEN n.absent ELSE 0 END AS purged,
          n.withheld, n.returned, n.held
     FROM lease.releases r CROSS JOIN LATERAL (
       SELECT coalesce((SELECT CASE WHEN r.may_be_purged AND NOT lease.awaits_last_transfer(x.kind, x.lease) THEN 'purged' ELSE 'waiting' END
@@ -167,7 +168,7 @@ CREATE OR REPLACE VIEW lease.transfer_counts AS
       SELECT greatest(r.released - count(*) FILTER (WHERE t.is_owed), 0) AS absent,
              count(*) FILTER (WHERE t.state = 'waiting' AND t.is_owed) AS waiting,
              count(*) FILTER (WHERE t.state = 'sent' AND t.is_owed) AS sent, count(*) FILTER (WHERE t.state = 'refused') AS refused,
-             count(*) FILTER (WHERE t.state = 'undecided') AS undecided, count(*) FILTER (WHERE t.state = 'differs') AS differs,
+             count(*) FILTER (WHERE t.state = 'undecided') AS undecided,
              count(*) FILTER (WHERE t.state = 'failed') AS failed, count(*) FILTER (WHERE t.state = 'dropped') AS dropped,
              count(*) FILTER (WHERE t.state = 'withheld' AND t.is_owed) AS withheld,
              count(*) FILTER (WHERE t.state = 'returned') AS returned, count(*) FILTER (WHERE t.state = 'held') AS held
@@ -182,10 +183,12 @@ CREATE OR REPLACE VIEW lease.dead_transfers AS
          CASE WHEN coalesce((SELECT p.amount FROM lease.transfer_payment p WHERE p.lease = l.lease AND p.kind = l.kind), l.payload ->> 'amount') LIKE '-%'
               THEN (SELECT lease.finding_in(e.error) = 'amount_negative' FROM lease.errors e
                      WHERE e.lease = l.lease AND e.kind = l.kind ORDER BY e.number DESC LIMIT 1) END IS TRUE AS is_negative,
-         (SELECT p.is_stopped FROM lease.transfer_payment p WHERE p.lease = l.lease AND p.kind = l.kind) IS TRUE AS is_stopped
+         (SELECT p.is_stopped FROM lease.transfer_payment p WHERE p.lease = l.lease AND p.kind = l.kind) IS TRUE AS is_stopped,
+         (SELECT lease.finding_in(e.error) = 'account_changed' FROM lease.errors e
+           WHERE e.lease = l.lease AND e.kind = l.kind ORDER BY e.number DESC LIMIT 1) IS TRUE AS has_other_account
     FROM lease.lease l
    WHERE l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NOT NULL;
-COMMENT ON VIEW lease.dead_transfers IS 'The transfers that wait for an operator: refused, returned, undecided, or sent with an amount that differs.';
+COMMENT ON VIEW lease.dead_transfers IS 'The transfers that wait for an operator: refused, returned or undecided.';
 
 -- It has its own condition, because a join with dead_transfers is quadratic until the statistics show a burst of failures.
 CREATE OR REPLACE VIEW lease.dead_items AS

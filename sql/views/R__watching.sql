@@ -14,7 +14,7 @@ CREATE OR REPLACE VIEW lease.watched_state AS
   ), died AS MATERIALIZED (
     SELECT kind, count(*) FILTER (WHERE ended_at > statement_timestamp() - interval '1 hour') AS value, count(*) AS total,
            count(*) FILTER (WHERE code = 'refused') AS refused, count(*) FILTER (WHERE code = 'undecided') AS undecided,
-           count(*) FILTER (WHERE code = 'differs') AS differs, count(*) FILTER (WHERE code = 'returned') AS returned
+           count(*) FILTER (WHERE code = 'returned') AS returned
       FROM (SELECT kind, ended_at, (health).code FROM lease.lease WHERE state = 'dead' AND dismissed_at IS NULL ORDER BY ended_at DESC LIMIT 100000) d GROUP BY kind
   ), jobs AS MATERIALIZED (
     SELECT kind, count(failed_at) AS failed, count(*) FILTER (WHERE is_overdue) AS overdue FROM lease.jobs GROUP BY kind
@@ -66,7 +66,7 @@ CREATE OR REPLACE VIEW lease.watched_state AS
   SELECT DISTINCT 'lease_run_progress_info', run, split_part(progress, ', at ', 1), 1 FROM named WHERE progress <> ''
   UNION ALL
   SELECT 'lease_transfers_stopped', n.kind, m.problem, m.value
-    FROM died n, LATERAL (VALUES ('transfer_refused', n.refused), ('transfer_undecided', n.undecided), ('transfer_differs', n.differs),
+    FROM died n, LATERAL (VALUES ('transfer_refused', n.refused), ('transfer_undecided', n.undecided),
                                  ('transfer_returned', n.returned)) m (problem, value)
    WHERE m.value > 0
   UNION ALL

@@ -2,10 +2,11 @@
 
 import importlib
 import sys
+import types
 
 import pytest
 
-from leasehold._job.code_digest import digest_of
+from leasehold._job.code_digest import _read_settings, digest_of
 
 FILES = {
     "__init__": "",
@@ -74,3 +75,14 @@ def digest_in(folder, old="", new=""):
 def test_deployment(tmp_path, old, new, is_other_code):
     assert any(old in text for text in FILES.values())
     assert (digest_in(tmp_path / "before") != digest_in(tmp_path / "after", old, new)) == is_other_code
+
+
+@pytest.mark.parametrize(
+    ("other", "is_other_code"),
+    [({"fees": [3], "host": "a"}, True), ({"fee": [2], "host": "a"}, True), ({"fees": [2], "host": "b"}, False)],
+)
+def test_setting_that_is_a_dict__counts_with_its_numbers(other, is_other_code):
+    def read(value):
+        return _read_settings(types.SimpleNamespace(_wrapped=types.SimpleNamespace(PAYROLL=value)))
+
+    assert (read({"fees": [2], "host": "a"}) != read(other)) == is_other_code

@@ -1,6 +1,7 @@
 /* See transfer_record.h. */
 #include "coordinator/cli/appdb/transfer_record.h"
 
+#include "common/clock.h"
 #include "common/json_text.h"
 #include "common/log.h"
 #include "coordinator/cli/appdb/app_job.h"
@@ -9,6 +10,11 @@
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
+
+enum { AMOUNT_MAX = 49, AMOUNT_DIGITS_MAX = 30 };
+
+/* An item needs a seal to count as a transfer. This one stands in before the period's release. */
+#define NO_SEAL "0000000000000000000000000000000000000000000000000000000000000000"
 
 /* The payee follows the third slash. */
 static bool split(const char *reference, struct buf *run, const char **ret_payee, struct error *error) {
@@ -21,6 +27,15 @@ static bool split(const char *reference, struct buf *run, const char **ret_payee
     buf_append(run, reference, (size_t)(end - reference));
     *ret_payee = end + 1;
     return true;
+}
+
+bool transfer_record_is_name(const char *reference) {
+    struct buf run = BUF_INIT;
+    const char *payee = NULL;
+    struct error ignored;
+    bool is_name = split(reference, &run, &payee, &ignored);
+    buf_release(&run);
+    return is_name;
 }
 
 /* Runs a statement that needs the columns which `leasectl apply` adds to the table of an older release. */
@@ -82,10 +97,11 @@ static void put_unless_empty(struct buf *json, const char *name, const struct bu
 }
 
 static void append_payload(const struct transfer_record *record, struct buf *json) {
-    bool is_due = strpbrk(buf_text(&record->due), "123456789") != NULL;
+    bool is_released = record->seal.size > 0;
+    const char *amount = buf_text(is_released ? &record->due : &record->amount);
     buf_append_byte(json, '{');
-    json_text_put_string(json, "amount", is_due ? buf_text(&record->due) : "0");
-    json_text_put_string(json, "seal", buf_text(&record->seal));
+    json_text_put_string(json, "amount", strpbrk(amount, "123456789") != NULL ? amount : "0");
+    json_text_put_string(json, "seal", is_released ? buf_text(&record->seal) : NO_SEAL);
     put_unless_empty(json, "currency", &record->currency);
     buf_append_byte(json, '}');
 }
@@ -178,17 +194,61 @@ bool transfer_record_end_dispute(struct app_db *db, const char *reference, const
 }
 
 bool transfer_record_pay(struct app_db *db, const char *reference, const struct transfer_record *record,
-                         const char *currency, const char *receipt, const char *who, struct error *error) {
+                         const struct transfer_by_hand *payment, bool *ret_is_recorded, struct error *error) {
     struct buf run = BUF_INIT;
     const char *payee = NULL;
-    bool is_new = record->state.size == 0;
-    bool is_ok = split(reference, &run, &payee, error) &&
-                 query_record(db, is_new ? "appdb/transfer_paid_new" : "appdb/transfer_paid",
-                              (const char *const[]){buf_text(&run), payee, buf_text(&record->due), receipt, who,
-                                                    is_new ? currency : buf_text(&record->state)},
-                              6, NULL, error);
+    char now[TRANSFER_TIME_SIZE];
+    bool is_new = record->state.size == 0, is_ok = split(reference, &run, &payee, error);
+    const char *const values[] = {buf_text(&run),
+                                  payee,
+                                  payment->amount,
+                                  payment->receipt,
+                                  payment->who,
+                                  buf_text(&record->seal),
+                                  transfer_record_format_now(now),
+                                  is_new ? payment->currency : buf_text(&record->state)};
+    is_ok = is_ok &&
+            query_record(db, is_new ? "appdb/transfer_paid_new" : "appdb/transfer_paid", values, 8, NULL, error) &&
+            query_record(db, "appdb/transfer_paid_check", values, 7,
+                         &(struct app_reader){app_db_note_row, ret_is_recorded}, error);
     buf_release(&run);
     return is_ok;
+}
+
+bool transfer_record_stop(struct app_db *db, const char *reference, const struct transfer_record *record,
+                          const char *currency, const char *who, struct error *error) {
+    struct buf run = BUF_INIT;
+    const char *payee = NULL, *name = record->state.size == 0 ? "appdb/transfer_stop_new" : "appdb/transfer_stop";
+    bool is_ok = split(reference, &run, &payee, error) &&
+                 query_record(db, name, (const char *const[]){buf_text(&run), payee, who, currency}, 4, NULL, error);
+    buf_release(&run);
+    return is_ok;
+}
+
+bool transfer_record_accept_account(struct app_db *db, const char *reference, const char *who, struct error *error) {
+    struct buf run = BUF_INIT;
+    const char *payee = NULL;
+    bool is_ok = split(reference, &run, &payee, error) &&
+                 query_record(db, "appdb/transfer_new_account", (const char *const[]){buf_text(&run), payee, who}, 3,
+                              NULL, error);
+    buf_release(&run);
+    return is_ok;
+}
+
+const char *transfer_record_format_now(char ret_text[static TRANSFER_TIME_SIZE]) {
+    char exact[CLOCK_TEXT_SIZE];
+    snprintf(ret_text, TRANSFER_TIME_SIZE, "%.19sZ", clock_format(clock_wall_us(), exact));
+    return ret_text;
+}
+
+bool transfer_record_is_amount(const char *text) {
+    static const char digits[] = "0123456789";
+    const char *first = text + (*text == '-'), *end = first + strspn(first, digits);
+    if (end == first || end - first > AMOUNT_DIGITS_MAX)
+        return false;
+    if (*end == '.' && end[1] != '\0')
+        end += 1 + strspn(end + 1, digits);
+    return *end == '\0' && strlen(text) <= AMOUNT_MAX;
 }
 
 /* A record that release 0.6.0 wrote says it only in its detail. */
@@ -221,12 +281,12 @@ bool transfer_record_uphold(struct app_db *db, const char *reference, long payme
     return transfer_record_add_notice(db, &notice, error);
 }
 
-/* A payee whom only a lost redo has paid is due 0, so that a Sender lists the payment. */
+/* A payee whom only a lost redo has paid is due 0, so that the payment is a difference. */
 static bool require_due(struct app_db *db, const char *reference, const struct transfer_record *record,
                         struct error *error) {
     struct buf run = BUF_INIT;
     const char *payee = NULL;
-    bool is_ok = record->due.size > 0 ||
+    bool is_ok = record->due.size > 0 || record->seal.size == 0 ||
                  (split(reference, &run, &payee, error) &&
                   app_job_query(db, cli_query("appdb/transfer_due_nothing"),
                                 (const char *const[]){buf_text(&run), payee, buf_text(&record->seal)}, 3, NULL, error));
@@ -375,7 +435,9 @@ bool transfer_record_keep_stops(struct app_db *db, struct error *error) {
     return is_ok || strcmp(error->code, "42P01") == 0; /* The application sends no transfers, or has had no return. */
 }
 
-bool transfer_record_find_perhaps_booked(struct app_db *db, const struct app_reader *reader, struct error *error) {
-    bool is_ok = query_record(db, "appdb/transfer_perhaps_booked", NULL, 0, reader, error);
+bool transfer_record_doubt_unexported(struct app_db *db, bool *ret_has_any, struct error *error) {
+    bool is_ok = app_job_query(db, cli_query("appdb/transfer_unexported"), NULL, 0,
+                               &(struct app_reader){app_db_note_row, ret_has_any}, error) &&
+                 (!*ret_has_any || query_record(db, "appdb/transfer_doubt_unexported", NULL, 0, NULL, error));
     return is_ok || strcmp(error->code, "42P01") == 0; /* The application sends no transfers. */
 }

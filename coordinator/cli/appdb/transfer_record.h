@@ -13,6 +13,14 @@ struct transfer_record {
     struct buf state, amount, due, receipt, detail, seal, key_number, verdict, payment, currency;
 };
 
+/* The present time as the tables of transfers and the books store it: in UTC and ISO 8601, to the second. */
+enum { TRANSFER_TIME_SIZE = 21 };
+const char *transfer_record_format_now(char ret_text[static TRANSFER_TIME_SIZE]);
+/* Whether the text is a decimal number that fits those tables. */
+bool transfer_record_is_amount(const char *text);
+
+/* Whether the name has the form of a transfer's. */
+bool transfer_record_is_name(const char *reference);
 /* `reference` is the item's name: KIND/JOB/PERIOD/PAYEE. It replaces what `record` had. */
 bool transfer_record_read(struct app_db *db, const char *reference, struct transfer_record *record, struct error *error)
     MUST_USE;
@@ -41,9 +49,20 @@ bool transfer_record_resolve(struct app_db *db, const char *reference, const str
 bool transfer_record_end_dispute(struct app_db *db, const char *reference, const char *amount, const char *who,
                                  struct error *error) MUST_USE;
 
-/* Records what is due as paid, unless the record has changed since it was read. `currency` may be empty. */
+/* Stores a stop, unless the record has changed since it was read. It is for a transfer that has no item to cancel. */
+bool transfer_record_stop(struct app_db *db, const char *reference, const struct transfer_record *record,
+                          const char *currency, const char *who, struct error *error) MUST_USE;
+/* Stores that the changed account is right, if the transfer waits for that. */
+bool transfer_record_accept_account(struct app_db *db, const char *reference, const char *who, struct error *error)
+    MUST_USE;
+
+/* `currency` may be empty, and `receipt` NULL. */
+struct transfer_by_hand {
+    const char *amount, *currency, *receipt, *who;
+};
+/* Records the payment, unless the record has changed since it was read. */
 bool transfer_record_pay(struct app_db *db, const char *reference, const struct transfer_record *record,
-                         const char *currency, const char *receipt, const char *who, struct error *error) MUST_USE;
+                         const struct transfer_by_hand *payment, bool *ret_is_recorded, struct error *error) MUST_USE;
 /* Whether that has been recorded, and the application has not booked it yet. */
 bool transfer_record_is_paid_elsewhere(const struct transfer_record *record);
 
@@ -56,7 +75,7 @@ struct transfer_notice {
 bool transfer_record_add_notice(struct app_db *db, const struct transfer_notice *notice, struct error *error) MUST_USE;
 bool transfer_record_uphold(struct app_db *db, const char *reference, long payment, struct error *error) MUST_USE;
 
-/* Lets a Sender look at the transfer. Its period must have been released in this database. */
+/* Lets a Sender look at the transfer. */
 bool transfer_record_enqueue(struct app_db *db, const char *kind, const char *reference,
                              const struct transfer_record *record, struct error *error) MUST_USE;
 
@@ -81,8 +100,7 @@ bool transfer_record_write_rows(struct app_db *db, struct buf *rows, struct erro
 bool transfer_record_doubt_all(struct app_db *db, int64_t since_us, struct error *error) MUST_USE;
 /* Leaves to an operator each transfer that an operator of the earlier installation may have stopped. */
 bool transfer_record_keep_stops(struct app_db *db, struct error *error) MUST_USE;
-/* Gives the reader the name of each transfer whose difference an operator may have dismissed as booked. */
-bool transfer_record_find_perhaps_booked(struct app_db *db, const struct app_reader *reader, struct error *error)
-    MUST_USE;
+/* Puts the transfers that wait for a batch file into the file `restored`, because a lost export may have listed them. */
+bool transfer_record_doubt_unexported(struct app_db *db, bool *ret_has_any, struct error *error) MUST_USE;
 
 #endif

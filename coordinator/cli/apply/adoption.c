@@ -33,7 +33,7 @@ static void keep_kind(void *kinds, const struct app_row *row) {
     buf_append(kinds, row->values[0], row->sizes[0] + 1);
 }
 
-/* A login without a forwarder's privileges sees no outbox. */
+/* A login without a forwarder's privileges sees no outbox. A dump may lack its procedures, which another step adds. */
 static bool look_at_outbox(struct db *coordinator, struct app_db *db, struct adoption *adoption, struct error *error) {
     struct buf kinds = BUF_INIT;
     bool is_named = false, has_transfers = false;
@@ -49,7 +49,7 @@ static bool look_at_outbox(struct db *coordinator, struct app_db *db, struct ado
         memcpy(adoption->place, source.place, sizeof adoption->place);
     }
     buf_release(&kinds);
-    return is_ok || strcmp(error->code, "42501") == 0;
+    return is_ok || strcmp(error->code, "42501") == 0 || strcmp(error->code, "no_outbox") == 0;
 }
 
 static bool read_issued(struct db *coordinator, struct adoption *adoption, struct error *error) {

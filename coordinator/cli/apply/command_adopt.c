@@ -2,7 +2,6 @@
 #include "common/log.h"
 #include "coordinator/cli/appdb/app_fences.h"
 #include "coordinator/cli/appdb/transfer_record.h"
-#include "coordinator/cli/apply/adopted_differences.h"
 #include "coordinator/cli/apply/adoption.h"
 #include "coordinator/cli/apply/setup_query.h"
 #include "coordinator/cli/commands.h"
@@ -15,7 +14,6 @@ struct adopt {
     struct adoption seen;
     const char *actor, *reason;
     struct buf generations;
-    struct adopted_differences differences;
     struct error error;
 };
 
@@ -54,12 +52,7 @@ static bool ask_coordinator(struct adopt *adopt, bool *ret_is_awaited) {
     return is_ok;
 }
 
-/* The differences are stored first, because keeping the stops replaces the details that show some of them. */
 static enum cli_exit keep_decisions(struct adopt *adopt) {
-    if (!adopted_differences_read(adopt->db, &adopt->differences, &adopt->error))
-        return app_db_fail(adopt->cli, &adopt->error);
-    if (!adopted_differences_store(adopt->coordinator, &adopt->differences, &adopt->error))
-        return cli_fail_with(adopt->cli, &adopt->error);
     return transfer_record_keep_stops(adopt->db, &adopt->error) ? CLI_YES : app_db_fail(adopt->cli, &adopt->error);
 }
 
@@ -100,7 +93,6 @@ static enum cli_exit run(struct cli *cli) {
         : !cli_connect(cli, 0, CLI_QUERY_MS, &adopt.coordinator, &adopt.error) ? cli_fail_with(cli, &adopt.error)
                                                                                : take_over(&adopt);
     buf_release(&adopt.generations);
-    adopted_differences_release(&adopt.differences);
     app_db_free(adopt.db);
     db_free(adopt.coordinator);
     return code;

@@ -143,7 +143,7 @@ static bool check_coordinator(struct removal *removal) {
     refuse_fact(removal, OPEN_TRANSFER, "a transfer is unpaid", PAY_FIRST UNLESS_SHARED);
     refuse_fact(
         removal, DROPPED_TRANSFERS, "these periods have cancelled or dismissed transfers",
-        "nothing pays them after the removal, and no later period pays a difference that was booked for it. "
+        "nothing pays them after the removal. "
         "'leasectl transfer ls KIND/RELEASE/PERIOD --state dropped' lists them. Retry each one that you owe, or "
         "record it with 'leasectl transfer resolve --paid-elsewhere'. Then give the periods that are left to "
         "--despite");
@@ -171,6 +171,21 @@ static bool check_records(struct removal *removal) {
                       "leasehold_transfer WHERE state <> 'sent' AND amount <> '0'", removal->unsent) &&
            read_names(removal, "a period was sealed or redone; print a new script", "run",
                       "leasehold_job WHERE part = '' AND last_position LIKE '%\"seal\"%'", removal->sealed);
+}
+
+/* No later period will pay a balance or a correction, and no export will list a transfer. */
+static bool check_books(struct removal *removal) {
+    const char *despite = arguments_text(&removal->plan->cli->arguments, "despite");
+    const char *remedy = "'leasectl books statement KIND/JOB/PERIOD' and 'leasectl books entries KIND/JOB --open' list "
+                         "them. Settle them by other means, and then give the word balances to --despite";
+    bool is_ok = check(removal, "a transfer waits for a batch file", "run 'leasectl books export' for that period",
+                       "SELECT MIN(run) FROM leasehold_transfer WHERE receipt = '~file'");
+    if (!is_ok || (despite != NULL && strstr(despite, "balances") != NULL))
+        return is_ok;
+    return check(removal, "a job has corrections that no period has paid", remedy,
+                 "SELECT MIN(job) FROM leasehold_entry WHERE period = ''") &&
+           check(removal, "the last period of a job carries balances", remedy,
+                 strstr(cli_query("apply/removal_balances"), "SELECT"));
 }
 
 /* Only these records keep a later set-up from paying the same periods again. */
@@ -243,7 +258,7 @@ static bool check_database(struct removal *removal) {
     const struct plan *plan = removal->plan;
     for (const struct step *step = plan->steps; step < plan->steps + plan->count; step++)
         refuse(removal, "the database also serves what the file lacks", step->subject, SHARED);
-    return check_records(removal) && check_payments(removal) && check_outbox(removal) && check_guards(removal) &&
+    return check_records(removal) && check_books(removal) && check_payments(removal) && check_outbox(removal) && check_guards(removal) &&
            check(removal, "your own SQL calls Leasehold", "take that call out, or the writes that reach it will fail",
                  select_of(removal->is_mysql ? "apply/removal_callers_mysql" : "apply/removal_callers")) &&
            (removal->is_mysql || check(removal, "a coordinator or a second application is in this database",

@@ -83,34 +83,51 @@ static const struct {
 } tables[] = {{"leasehold_job", NULL},
               {"leasehold_due", "appdb/due_table"},
               {"leasehold_transfer", "appdb/transfer_table"},
-              {"leasehold_return", "appdb/return_table"}};
+              {"leasehold_return", "appdb/return_table"},
+              {"leasehold_returned", "appdb/returned_table"},
+              {"leasehold_approval", "appdb/approval_table"},
+              {"leasehold_account", "appdb/account_table"},
+              {"leasehold_entry", "appdb/entry_table"},
+              {"leasehold_statement", "appdb/statement_table"}};
 
-#define ADD_COLUMNS                                                                                                    \
-    "ALTER TABLE leasehold_transfer ADD currency varchar(12), ADD payment int NOT NULL DEFAULT 1,\n"                   \
-    "  ADD keyed_at bigint, ADD verdict varchar(14), ADD noticed int NOT NULL DEFAULT 0"
+/* The columns that later releases have added to leasehold_transfer, oldest first. Each group is known by its last. */
+static const struct added_columns {
+    const char *last, *clauses;
+} added_columns[] = {
+    {"noticed", "ADD currency varchar(12), ADD payment int NOT NULL DEFAULT 1,\n"
+                "  ADD keyed_at bigint, ADD verdict varchar(14), ADD noticed int NOT NULL DEFAULT 0"},
+    {"account", "ADD seal varchar(64), ADD sent_at varchar(20), ADD account varchar(20)"},
+};
+enum { ADDED_GROUPS = sizeof added_columns / sizeof *added_columns };
 
-static const char *columns_query(const struct plan *plan) {
-    return cli_query(plan->dialect == APP_MYSQL ? "apply/transfer_columns_mysql" : "apply/transfer_columns");
+static void append_column_query(const struct plan *plan, const char *column, struct buf *sql) {
+    const char *query = cli_query(plan->dialect == APP_MYSQL ? "apply/transfer_columns_mysql" : "apply/transfer_columns");
+    query = strstr(query, "SELECT");
+    buf_appendf(sql, "%.*s'%s'", (int)strcspn(query, "$"), query, column);
 }
 
 /* Only if they are missing, so that a second run takes no lock. The wait is bounded, because Senders queue behind it.
  */
-static void write_columns(const struct plan *plan, struct buf *script) {
-    const char *exists = strstr(columns_query(plan), "SELECT");
+static void write_columns(const struct plan *plan, const struct added_columns *columns, struct buf *script) {
+    struct buf exists = BUF_INIT;
+    append_column_query(plan, columns->last, &exists);
     if (plan->dialect == APP_MYSQL) {
-        buf_appendf(script, "SET @leasehold_sql = IF(EXISTS (%s), 'DO 0', '" ADD_COLUMNS "')", exists);
+        buf_appendf(script, "SET @leasehold_sql = IF(EXISTS (%s), 'DO 0', 'ALTER TABLE leasehold_transfer %s')",
+                    buf_text(&exists), columns->clauses);
         mysql_script_end_statement(script);
         mysql_script_add(script, "SET @leasehold_lock_wait = @@lock_wait_timeout, lock_wait_timeout = 3");
         mysql_script_add_prepared(script);
         mysql_script_add(script, "SET lock_wait_timeout = @leasehold_lock_wait");
-        return;
+    } else {
+        buf_appendf(script,
+                    "DO $$ DECLARE v_timeout constant text := current_setting('lock_timeout'); BEGIN\n"
+                    "IF NOT EXISTS (%s) THEN\n  PERFORM set_config('lock_timeout', '3s', true);\n"
+                    "  ALTER TABLE leasehold_transfer %s;\n"
+                    "  PERFORM set_config('lock_timeout', v_timeout, true);\nEND IF; END $$",
+                    buf_text(&exists), columns->clauses);
+        buf_append_byte(script, '\0');
     }
-    buf_appendf(script,
-                "DO $$ DECLARE v_timeout constant text := current_setting('lock_timeout'); BEGIN\n"
-                "IF NOT EXISTS (%s) THEN\n  PERFORM set_config('lock_timeout', '3s', true);\n  " ADD_COLUMNS ";\n"
-                "  PERFORM set_config('lock_timeout', v_timeout, true);\nEND IF; END $$",
-                exists);
-    buf_append_byte(script, '\0');
+    buf_release(&exists);
 }
 
 static size_t count_tables(const struct plan *plan) {
@@ -128,8 +145,12 @@ static bool look_at_tables(struct plan *plan, struct step *step) {
             buf_appendf(&step->detail, "%s%s", step->detail.size > 0 ? ", " : "", tables[i].name);
     }
     bool has_columns = count_tables(plan) == 1 || step->detail.size > 0;
-    if (!has_columns &&
-        !step_query(plan, step, columns_query(plan), NULL, &(struct app_reader){app_db_note_row, &has_columns}))
+    struct buf query = BUF_INIT;
+    append_column_query(plan, added_columns[ADDED_GROUPS - 1].last, &query);
+    bool is_ok = has_columns ||
+                 step_query(plan, step, buf_text(&query), NULL, &(struct app_reader){app_db_note_row, &has_columns});
+    buf_release(&query);
+    if (!is_ok)
         return false;
     buf_append_text(&step->detail, has_columns ? "" : "the newer columns of leasehold_transfer");
     step->state = step->detail.size > 0 ? STEP_MISSING : STEP_IN_PLACE;
@@ -148,8 +169,8 @@ static void write_tables(const struct plan *plan, struct buf *script) {
         buf_append_text(script, is_mysql && tables[i].query != NULL ? " ENGINE = InnoDB COLLATE = utf8mb4_bin" : "");
         buf_append_byte(script, '\0');
     }
-    if (count_tables(plan) > 1)
-        write_columns(plan, script);
+    for (size_t i = 0; count_tables(plan) > 1 && i < ADDED_GROUPS; i++)
+        write_columns(plan, &added_columns[i], script);
 }
 
 static bool make_tables(struct plan *plan, struct step *step) {

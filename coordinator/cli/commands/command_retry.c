@@ -1,4 +1,5 @@
 /* leasectl retry, cancel and dismiss, for one lease or all that match a filter; leasectl retire. */
+#include "coordinator/cli/books/unreleased_transfer.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/messages/exchange.h"
 #include "coordinator/cli/guard/pins.h"
@@ -215,6 +216,9 @@ static enum cli_exit run_retry(struct cli *cli) {
 }
 
 static enum cli_exit run_cancel(struct cli *cli) {
+    enum cli_exit code = CLI_YES;
+    if (cli->arguments.word_count == 1 && find_filter(&cli->arguments) == NULL && unreleased_transfer_stop(cli, &code))
+        return code;
     return run(
         cli,
         &(struct action){
@@ -239,7 +243,7 @@ static enum cli_exit dismiss_finding(struct cli *cli, const char *code) {
 
 static enum cli_exit run_dismiss(struct cli *cli) {
     if (arguments_has(&cli->arguments, "seen") && cli->arguments.word_count == 0)
-        return cli_fail(cli, CLI_USAGE, "give KIND/NAME", "--seen is for one period or transfer");
+        return cli_fail(cli, CLI_USAGE, "give KIND/NAME", "--seen is for one period");
     if (arguments_has(&cli->arguments, "finding"))
         return dismiss_finding(cli, arguments_text(&cli->arguments, "finding"));
     return run(cli, &(struct action){LEASE_COMMAND_DISMISS,
@@ -294,7 +298,8 @@ const struct cli_command command_cancel = {
             "claimed meanwhile; pause the kind first to avoid that. --state held selects running work instead.\n"
             "With --app-database, a run's pin there is revoked first, so that it can no longer commit. Without\n"
             "it, the holder can commit in its own database until its next renewal, within a third of the TTL.\n"
-            "By name, it also stops a held transfer. Only a retry ends the stop of a transfer.\n"
+            "By name, it also stops a held transfer, and with --app-database one whose period is not released yet.\n"
+            "Only a retry ends the stop of a transfer.\n"
             "\n" FILTER_HELP,
     .examples = "$ leasectl cancel cleanup/file-18 --actor ann --reason 'legal hold'\n"
                 "  cancels one item\n"

@@ -285,7 +285,7 @@ static void explain_out_of_step(const struct send *send, const struct document *
 /* Returns false unless the reason is that of a transfer's cancel. */
 static bool explain_transfer(struct cli *cli, const char *reason) {
     if (reason != NULL && strcmp(reason, "already_paid") == 0)
-        cli_note(cli, "nothing was stopped: the transfer is paid, and waits only to be booked or compared");
+        cli_note(cli, "nothing was stopped: the transfer is paid, and waits only to be booked");
     else if (reason != NULL && strcmp(reason, "perhaps_paid") == 0)
         cli_note(cli, "no further attempt sends it, but the bank may have it already: 'leasectl stuck' lists it as undecided");
     else

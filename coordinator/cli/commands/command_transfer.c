@@ -71,7 +71,7 @@ static void print_recorded(void *context, const struct app_row *row) {
     buf_release(&id);
 }
 
-/* The record does not say that a transfer is dropped, withheld or differs. The coordinator purges none of those. */
+/* The record does not say that a transfer is dropped or withheld. The coordinator purges none of those. */
 static bool print_unsent(struct cli *cli, struct details *details, const char *const *parameters, struct recorded *list,
                          struct error *error) {
     static const char *const groups[] = {"unpaid", "dropped"};
@@ -201,7 +201,6 @@ const struct cli_command command_transfer_count = {
             "  refused     nothing was paid\n"
             "  returned    the bank had accepted it, and has returned the money\n"
             "  undecided   the bank may or may not have paid\n"
-            "  differs     paid before the period was redone, and another amount is due now\n"
             "  withheld    not sent, because the period is being redone or was closed; its next release sends it\n"
             "  failed      its item died of something else, such as workers that crashed; retry it\n"
             "  dropped     an operator has dismissed or cancelled it, or the application has cancelled it\n"
@@ -221,6 +220,7 @@ const struct cli_command command_transfer_ls = {
         "JOB is the release. Transfers that need an operator come first. Those that are still in the outbox are\n"
         "not listed; 'leasectl transfer count' includes them, and explains the states.\n"
         "With --app-database, it also shows the amount that is due, the receipt, and the bank's last error.\n"
+        "For what was paid, use 'leasectl books payments'.\n"
         "It then also lists the transfers that were sent longer ago than their kind's --keep.\n"
         "Pay one by hand only after 'leasectl transfer resolve --paid-elsewhere', or the payee may be paid twice.\n",
     .examples = "$ leasectl transfer ls settlement/send-royalties/2026-06 --state unpaid\n"

@@ -3,6 +3,8 @@
 #include "coordinator/cli/commands/word_send.h"
 #include "coordinator/cli/listing.h"
 #include "coordinator/cli/appdb/transfer_record.h"
+#include "coordinator/cli/books/books.h"
+#include "coordinator/cli/books/unreleased_transfer.h"
 #include "coordinator/cli/cli_query.h"
 #include "coordinator/report/text.h"
 #include "coordinator/report/transfer_states.h"
@@ -10,7 +12,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-enum { RECEIPT_MAX = 500, AMOUNT_MAX = 49, PAYMENT_MAX = 9998 };
+enum { RECEIPT_MAX = 500, PAYMENT_MAX = 9998 };
 
 #define NOT_SENT_DETAIL "an operator has found that the bank did not make it"
 
@@ -30,14 +32,6 @@ static bool is(const struct verdict *verdict, const char *name) {
     return strcmp(verdict->type->name, name) == 0;
 }
 
-static bool is_amount(const char *text) {
-    static const char digits[] = "0123456789";
-    const char *first = text + (*text == '-'), *end = first + strspn(first, digits);
-    if (end > first && *end == '.' && end[1] != '\0')
-        end += 1 + strspn(end + 1, digits);
-    return end > first && *end == '\0' && strlen(text) <= AMOUNT_MAX;
-}
-
 static bool read_verdict(const struct arguments *arguments, struct verdict *verdict, struct error *error) {
     const char *actor;
     size_t given = 0;
@@ -48,15 +42,16 @@ static bool read_verdict(const struct arguments *arguments, struct verdict *verd
         }
     if (given != 1)
         return error_set(error, ERROR_REJECT, "usage",
-                         "give one of --sent, --not-sent, --paid-elsewhere and --returned");
+                         "give one of --sent, --not-sent, --paid-elsewhere, --returned and --new-account");
     verdict->receipt = arguments_text(arguments, "receipt");
     if (verdict->receipt != NULL && (is(verdict, "not_sent") || strlen(verdict->receipt) > RECEIPT_MAX))
         return error_set(error, ERROR_REJECT, "usage",
                          "--receipt has at most %d bytes, and does not go with --not-sent", RECEIPT_MAX);
     verdict->amount = arguments_text(arguments, "amount");
-    if (verdict->amount != NULL && (!is(verdict, "sent") || !is_amount(verdict->amount)))
+    bool takes_amount = is(verdict, "sent") || is(verdict, "paid_elsewhere");
+    if (verdict->amount != NULL && (!takes_amount || !transfer_record_is_amount(verdict->amount)))
         return error_set(error, ERROR_REJECT, "usage",
-                         "--amount is a number such as 1200.50, and goes only with --sent");
+                         "--amount is a number such as 1200.50, and goes only with --sent or --paid-elsewhere");
     if (arguments_has(arguments, "payment") && !is(verdict, "returned"))
         return error_set(error, ERROR_REJECT, "usage", "--payment goes only with --returned");
     if (!arguments_number(arguments, "payment", 1, PAYMENT_MAX, &verdict->payment, error) ||
@@ -199,16 +194,17 @@ static enum cli_exit decide(struct cli *cli, struct verdict *verdict) {
     return retry(cli, verdict);
 }
 
-/* A transfer that is not listed has left the outbox, or is set aside there and would be listed as unpaid. */
-static enum cli_exit book(struct cli *cli, const struct verdict *verdict) {
-    enum cli_exit code = retry(cli, verdict);
-    bool needs_row = item_is(verdict, "dropped") || item_is(verdict, "withheld");
+/* Lets a Sender book a payment by hand. The record already keeps it from being sent, so a failure here only delays that.
+ * A transfer that is not listed has left the outbox, or is set aside there. */
+static void book(struct cli *cli, const struct verdict *verdict) {
+    if (verdict->has_item && retry(cli, verdict) != CLI_YES)
+        cli_note(cli, "the coordinator has not confirmed that. If 'leasectl stuck' lists the transfer, repeat this "
+                      "command, and do not pay a second time");
+    bool is_listed = item_is(verdict, "refused") || item_is(verdict, "returned") || item_is(verdict, "undecided") ||
+                     item_is(verdict, "failed");
     struct error error;
-    if (code == CLI_YES && needs_row &&
-        !transfer_record_enqueue(verdict->db, verdict->kind, verdict->reference, &verdict->record, &error))
-        cli_note(cli, "it is not sent, but 'leasectl stuck' may still list its row as outbox_withdrawn: %s",
-                 error.message);
-    return code;
+    if (!is_listed && !transfer_record_enqueue(verdict->db, verdict->kind, verdict->reference, &verdict->record, &error))
+        cli_note(cli, "it is not sent, but no worker books it until you repeat this command: %s", error.message);
 }
 
 static enum cli_exit fail_as_paid(struct cli *cli, const struct verdict *verdict, const struct buf *state) {
@@ -216,51 +212,81 @@ static enum cli_exit fail_as_paid(struct cli *cli, const struct verdict *verdict
                     "%s has been paid, or may have been: it is %s", verdict->reference, buf_text(state));
 }
 
-/* An adoption leaves a stopped transfer without an item. A Sender lists it, and does not send it without a retry. */
-static enum cli_exit list_again(struct cli *cli, const struct verdict *verdict) {
+/* Nothing is due yet, so the operator gives the amount, and the name is checked against the job's earlier periods. */
+static enum cli_exit check_unreleased(struct cli *cli, struct verdict *verdict) {
     struct error error;
-    if (!transfer_record_enqueue(verdict->db, verdict->kind, verdict->reference, &verdict->record, &error))
-        return fail_in_record(cli, &error);
-    return cli_fail(cli, CLI_NO, "do not pay it yet: when 'leasectl stuck' reports it, repeat this command or retry it",
-                    "%s is %s, but this installation does not know it, so it is enqueued for a worker to report",
-                    verdict->reference, buf_text(&verdict->record.state));
+    buf_reset(&verdict->currency);
+    if (!unreleased_transfer_check(cli, verdict->db, verdict->reference, &verdict->currency, &error))
+        return books_fail(cli, &error);
+    if (verdict->amount == NULL || *verdict->amount == '-')
+        return cli_fail(cli, CLI_USAGE, "give what you pay as --amount", "the period of %s is not released yet",
+                        verdict->reference);
+    return CLI_YES;
 }
 
-/* Success tells the operator to pay, so it comes once. A repetition only makes up for a retry that has failed. */
+/* Returns CLI_YES if the bank certainly does not have the transfer. The record's own state decides a race with a Sender. */
+static enum cli_exit check_unpaid(struct cli *cli, struct verdict *verdict) {
+    const struct transfer_record *record = &verdict->record;
+    struct error error;
+    if (record->seal.size > 0 && record->due.size == 0)
+        return cli_fail(cli, CLI_NO, "'leasectl transfer ls' gives the names of a period's transfers",
+                        "no release in this database has %s", verdict->reference);
+    if (record->state.size > 0 && !transfer_verdict_takes(verdict->type, buf_text(&record->state)))
+        return fail_as_paid(cli, verdict, &record->state);
+    if (transfer_state_find(buf_text(&verdict->item_state))->bank == BANK_YES ||
+        (item_is(verdict, "undecided") && !verdict->is_stopped))
+        return fail_as_paid(cli, verdict, &verdict->item_state); /* A restore has lost its record. */
+    if (!books_require_live_outbox(verdict->db, verdict->kind, &error))
+        return books_fail(cli, &error);
+    return record->seal.size > 0 ? CLI_YES : check_unreleased(cli, verdict);
+}
+
+/* Success tells the operator to pay, so it comes exactly when this command has recorded the payment. */
 static enum cli_exit pay_elsewhere(struct cli *cli, struct verdict *verdict) {
     struct transfer_record *record = &verdict->record;
     struct error error;
     if (!read_item_state(cli, verdict, &error))
         return cli_fail_with(cli, &error);
-    if (record->due.size == 0)
-        return cli_fail(cli, CLI_NO, "'leasectl transfer ls' gives the names of a period's transfers",
-                        "no release in this database has %s", verdict->reference);
-    bool is_waiting = item_is(verdict, "waiting");
     if (transfer_record_is_paid_elsewhere(record)) {
-        enum cli_exit code = is_waiting ? CLI_YES : book(cli, verdict);
-        return code != CLI_YES ? code
-                               : cli_fail(cli, CLI_NO, "pay only if the operator in its resolved_by has not paid",
-                                          "%s is recorded as paid elsewhere already", verdict->reference);
+        book(cli, verdict);
+        return cli_fail(cli, CLI_NO, "pay only if the operator whom 'leasectl books payments' names has not paid",
+                        "%s is recorded as paid elsewhere already", verdict->reference);
     }
-    if (record->state.size > 0 && !transfer_verdict_takes(verdict->type, buf_text(&record->state)))
-        return fail_as_paid(cli, verdict, &record->state);
-    if (transfer_state_find(buf_text(&verdict->item_state))->bank == BANK_YES ||
-        (item_is(verdict, "undecided") && !verdict->is_stopped))
-        return fail_as_paid(cli, verdict, &verdict->item_state); /* a restore has lost its record */
-    if (!verdict->has_item && (transfer_record_is(record, "refused") || transfer_record_is(record, "returned")))
-        return list_again(cli, verdict);
-    if (is_waiting)
-        return cli_fail(cli, CLI_NO, "do not pay it yet: stop it with 'leasectl cancel', and repeat this command",
-                        "%s is waiting to be sent, or has been purged", verdict->reference);
-    if (!transfer_record_pay(verdict->db, verdict->reference, record, buf_text(&verdict->currency), verdict->receipt,
-                             buf_text(&verdict->who), &error) ||
-        !transfer_record_read(verdict->db, verdict->reference, record, &error))
+    enum cli_exit code = check_unpaid(cli, verdict);
+    if (code != CLI_YES)
+        return code;
+    const struct transfer_by_hand payment = {
+        .amount = verdict->amount != NULL ? verdict->amount : buf_text(&record->due),
+        .currency = buf_text(&verdict->currency),
+        .receipt = verdict->receipt,
+        .who = buf_text(&verdict->who)};
+    bool is_recorded = false;
+    if (!transfer_record_pay(verdict->db, verdict->reference, record, &payment, &is_recorded, &error))
         return fail_in_record(cli, &error);
-    if (!transfer_record_is_paid_elsewhere(record))
-        return fail_as_paid(cli, verdict, &record->state);
-    cli_note(cli, "recorded %s as paid elsewhere; the retry only books it, and no release sends it",
-             buf_text(&record->amount));
-    return book(cli, verdict);
+    if (!is_recorded)
+        return cli_fail(cli, CLI_NO, "do not pay it yet: repeat this command",
+                        "a worker has just changed the record of %s, so nothing was recorded", verdict->reference);
+    cli_note(cli, "recorded %s as paid elsewhere; a worker only books it, and no release sends it", payment.amount);
+    if (verdict->amount != NULL)
+        cli_note(cli, "if the period owes another amount, 'leasectl stuck' reports the difference after its release");
+    if (transfer_record_read(verdict->db, verdict->reference, record, &error))
+        book(cli, verdict);
+    else
+        cli_note(cli, "no worker books it until you repeat this command: %s", error.message);
+    return CLI_YES;
+}
+
+/* The retry has no verdict, so it asks for the payment. */
+static enum cli_exit accept_account(struct cli *cli, struct verdict *verdict) {
+    struct error error;
+    if (!transfer_record_accept_account(verdict->db, verdict->reference, buf_text(&verdict->who), &error) ||
+        !transfer_record_read(verdict->db, verdict->reference, &verdict->record, &error))
+        return fail_in_record(cli, &error);
+    if (strcmp(buf_text(&verdict->record.verdict), "new_account") != 0)
+        return cli_fail(cli, CLI_NO, "'leasectl stuck --problem transfer_refused' lists those that do",
+                        "%s does not wait for the confirmation of an account", verdict->reference);
+    cli_note(cli, "recorded, and the retry sends it; %s", buf_text(&verdict->record.detail));
+    return word_send_command(cli, LEASE_COMMAND_RETRY, word_compose_who, NULL);
 }
 
 /* It names the payment, so that a repetition cannot reopen the next one. */
@@ -298,7 +324,7 @@ static enum cli_exit record_return(struct cli *cli, struct verdict *verdict) {
         !transfer_record_enqueue(verdict->db, verdict->kind, verdict->reference, record, &error))
         return fail_in_record(cli, &error);
     cli_note(cli, "recorded; a worker books the return, and 'leasectl stuck' then lists the transfer as returned");
-    bool is_listed = item_is(verdict, "undecided") || item_is(verdict, "differs") || item_is(verdict, "failed");
+    bool is_listed = item_is(verdict, "undecided") || item_is(verdict, "failed");
     return is_listed ? retry(cli, verdict) : CLI_YES;
 }
 
@@ -349,6 +375,7 @@ static enum cli_exit run_resolve(struct cli *cli) {
         code = end_dispute(cli, &verdict);
     else
         code = is(&verdict, "paid_elsewhere") ? pay_elsewhere(cli, &verdict)
+               : is(&verdict, "new_account")  ? accept_account(cli, &verdict)
                : is(&verdict, "returned")     ? record_return(cli, &verdict)
                                               : decide(cli, &verdict);
     app_db_free(verdict.db);
@@ -361,18 +388,21 @@ static enum cli_exit run_resolve(struct cli *cli) {
 
 const struct cli_command command_transfer_resolve = {
     .name = "transfer resolve",
-    .usage = "TRANSFER --sent|--not-sent|--paid-elsewhere|--returned --actor NAME --reason TEXT",
+    .usage = "TRANSFER --sent|--not-sent|--paid-elsewhere|--returned|--new-account --actor NAME --reason TEXT",
     .summary = "settle an undecided transfer, or record a return or a payment by other means",
     .help =
-        "It stores your verdict with the transfer's record. No verdict sends money. After --not-sent, 'stuck' lists\n"
-        "the transfer as refused until you retry it or pay it by other means. After the others, a worker books it.\n"
+        "It stores your verdict with the transfer's record. Only --new-account sends money. After --not-sent, 'stuck'\n"
+        "lists the transfer as refused until you retry it or pay it by other means. A worker books the others.\n"
         "\n"
         "--sent and --not-sent settle an undecided transfer, once you have asked the bank. A retry after a wrong\n"
         "--not-sent pays twice. A request may still be on its way, so first end any worker that was paused, and wait\n"
         "until the bank shows all transfers of that time.\n"
         "\n"
-        "--paid-elsewhere takes a refused, returned, held, withheld or cancelled transfer. Run it first, and pay only\n"
-        "if it succeeds. Without it, a later release of the period can pay the payee again.\n"
+        "--paid-elsewhere takes any transfer that the bank certainly does not have, also before its period's release.\n"
+        "Run it first, and pay only if it succeeds. The transfer is then never sent. If --amount is not what is due,\n"
+        "the rest is a difference, which 'leasectl books differences' adds to the payee's next period.\n"
+        "\n"
+        "--new-account sends a transfer whose account has changed since the approval, to the account that was reported.\n"
         "\n"
         "--returned takes a transfer whose money has come back. 'stuck' reports it until you retry it or pay it by\n"
         "other means. If the bank's reference ends with /payment-2, leave that out of TRANSFER, and add --payment 2.\n"
@@ -387,11 +417,12 @@ const struct cli_command command_transfer_resolve = {
         (const struct argument_option[]){
             {"sent", 0, NULL, "the bank has made the transfer"},
             {"not-sent", 0, NULL, "the bank has not made it, and will not"},
-            {"paid-elsewhere", 0, NULL, "you pay it by hand, or in a later period"},
+            {"paid-elsewhere", 0, NULL, "you pay it by hand"},
+            {"new-account", 0, NULL, "the payee has confirmed the changed account"},
             {"returned", 0, NULL, "the bank has returned the money"},
             {"payment", 0, "N", "with --returned: which payment of the transfer (1)"},
             {"receipt", 0, "TEXT", "the bank's id of the payment"},
-            {"amount", 0, "NUMBER", "with --sent: what was paid, if a restore has lost that"},
+            {"amount", 0, "NUMBER", "what you pay by hand (what is due), or what a restore has lost"},
             WORD_WHO("recorded with the transfer, and in the journal"),
             WORD_WAIT,
             {0}},

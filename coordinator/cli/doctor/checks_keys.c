@@ -13,6 +13,8 @@ static const struct key {
     {"leasehold_due", "leasehold_due", "run,seal,payee"},
     {"leasehold_transfer", "leasehold_transfer", "run,payee"},
     {"leasehold_return", "leasehold_return", "run,payee,payment,receipt"},
+    {"leasehold_entry", "leasehold_entry", "job,payee,entry_key"},
+    {"leasehold_statement", "leasehold_statement", "run,payee"},
     {"lease_outbox.item", "leasehold_outbox", "kind,name"},
     {"lease_outbox.fate", "leasehold_fate", "kind,name"},
     {"lease_outbox.source", "leasehold_source", "kind"},

@@ -213,6 +213,13 @@ static bool reconcile(struct restore *restore, struct error *error) {
     print(restore);
     if (action->is_dry)
         return true;
+    bool has_unexported = false;
+    if (restore->transfers.count > 0 && !transfer_record_doubt_unexported(action->sender.db, &has_unexported, error))
+        return false;
+    if (has_unexported)
+        cli_note(action->cli, "warning: the dump has transfers that wait for a batch file, and a lost export may have "
+                              "listed them. 'leasectl books export KIND/JOB/PERIOD --file restored' prints them: "
+                              "upload only those that the bank does not have");
     if (was_paused)
         cli_note(action->cli, "%s was paused before, and stays so until 'leasectl resume %s'", kind, kind);
     const char *const parameters[] = {kind, LOG_N(restore->facts[HIGHEST_MARK]), NULL};

@@ -61,29 +61,42 @@ BEGIN
 END
 $$;
 
+-- Ends the report of one finding of a period, and returns its causes. The period's other findings stay listed.
+-- Locks: the period's report.
+CREATE OR REPLACE FUNCTION lease.forget_finding(p_kind text, p_lease text, p_finding text) RETURNS text[]
+LANGUAGE plpgsql AS $$
+DECLARE
+  v_causes text[];
+  v_kept text[];
+BEGIN
+  SELECT x.other_causes || x.cause INTO v_causes FROM lease.period_report x WHERE x.lease = p_lease AND x.kind = p_kind FOR UPDATE;
+  v_kept := ARRAY(SELECT cause FROM unnest(v_causes) cause WHERE lease.finding_in(cause) IS DISTINCT FROM p_finding);
+  IF v_causes IS NULL OR v_kept = v_causes THEN
+    RETURN '{}';
+  ELSIF v_kept = '{}' THEN
+    DELETE FROM lease.period_report x WHERE x.lease = p_lease AND x.kind = p_kind;
+  ELSE
+    UPDATE lease.period_report x SET cause = v_kept[cardinality(v_kept)], other_causes = trim_array(v_kept, 1)
+     WHERE x.lease = p_lease AND x.kind = p_kind;
+  END IF;
+  RETURN ARRAY(SELECT unnest(v_causes) EXCEPT SELECT unnest(v_kept));
+END
+$$;
+
 -- A dismiss of one finding of a period. Its other findings stay listed, because the operator may not have seen them.
 -- Outcomes in order: out_of_step, unless the period has that finding; dismissed. Locks: the period's report.
 CREATE OR REPLACE FUNCTION lease.decide_finding(l lease.lease, c lease.input) RETURNS lease.decision
 LANGUAGE plpgsql AS $$
 DECLARE
   r lease.result := lease.unapplied(l, c, 'out_of_step');
-  v_causes text[];
-  v_kept text[];
+  v_causes constant text[] := lease.forget_finding(l.kind, l.lease, c.code);
 BEGIN
   r.holder := NULL;
-  SELECT x.other_causes || x.cause INTO v_causes FROM lease.period_report x WHERE x.lease = l.lease AND x.kind = l.kind FOR UPDATE;
-  v_kept := ARRAY(SELECT cause FROM unnest(v_causes) cause WHERE lease.finding_in(cause) IS DISTINCT FROM c.code);
-  IF v_causes IS NULL OR v_kept = v_causes THEN
-    RETURN (l, r);
-  ELSIF v_kept = '{}' THEN
-    DELETE FROM lease.period_report x WHERE x.lease = l.lease AND x.kind = l.kind;
-  ELSE
-    UPDATE lease.period_report x SET cause = v_kept[cardinality(v_kept)], other_causes = trim_array(v_kept, 1)
-     WHERE x.lease = l.lease AND x.kind = l.kind;
+  IF v_causes <> '{}' THEN
+    PERFORM lease.note_answers(c, v_causes);
+    r.outcome := 'dismissed';
+    r.payload := lease.operator_of(c);
   END IF;
-  PERFORM lease.note_answers(c, ARRAY(SELECT unnest(v_causes) EXCEPT SELECT unnest(v_kept)));
-  r.outcome := 'dismissed';
-  r.payload := lease.operator_of(c);
   RETURN (l, r);
 END
 $$;

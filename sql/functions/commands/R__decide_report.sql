@@ -76,6 +76,8 @@ BEGIN
     END IF;
   ELSIF c.code IN ('blocked', 'changed', 'unprotected') OR c.code IS NOT NULL AND coalesce(l.state, 'free') = 'free' THEN
     PERFORM lease.note_report(c, v_calendar.job, l.state, p_at);
+  ELSIF c.code IS NULL AND v_finding IS NOT NULL THEN
+    PERFORM lease.forget_finding(c.kind, c.subject, v_finding);
   ELSIF c.code IS NULL THEN
     DELETE FROM lease.period_report x WHERE x.lease = c.subject AND x.kind = c.kind AND x.code IN ('waiting', 'blocked');
   END IF;

@@ -74,23 +74,5 @@ BEGIN
 END
 $$;
 
--- Notes that an operator of the other installation may have booked a difference for these transfers. Both arguments are JSON
--- arrays. The application's record does not name a transfer's kind, so each kind of its outbox gets the note.
--- An item of an earlier release may have no row, and gets none here, because the state `new` would say that it was never sent.
--- Locks: the transfers' rows.
-CREATE OR REPLACE FUNCTION lease.adopt_differences(p_kinds json, p_transfers json) RETURNS void
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-BEGIN
-  PERFORM lease.assert_server();
-  INSERT INTO lease.transfer_payment AS t (kind, lease, state, payment, is_paid_elsewhere, booked)
-  SELECT k.kind, name, 'new', 1, false, 'unknown'
-    FROM lease.kind k, json_array_elements_text(p_transfers) name
-   WHERE k.kind IN (SELECT json_array_elements_text(p_kinds))
-     AND (NOT EXISTS (SELECT FROM lease.lease l WHERE l.lease = name AND l.kind = k.kind)
-          OR EXISTS (SELECT FROM lease.transfer_payment p WHERE p.lease = name AND p.kind = k.kind))
-  ON CONFLICT ON CONSTRAINT transfer_payment_pkey DO UPDATE SET booked = coalesce(t.booked, 'unknown');
-END
-$$;
-
-GRANT EXECUTE ON FUNCTION lease.adopt, lease.adopt_differences, lease.awaits_adoption TO lease_coordinator;
+GRANT EXECUTE ON FUNCTION lease.adopt, lease.awaits_adoption TO lease_coordinator;
 RESET ROLE;

@@ -1,6 +1,6 @@
 SET LOCAL ROLE lease_owner;
 
--- What an operator has seen of a period or a transfer, and what a dismissal has answered.
+-- What an operator has seen of a period, and what a dismissal has answered.
 
 CREATE OR REPLACE FUNCTION lease.digest_of_cause(p_cause text) RETURNS text
 LANGUAGE sql STABLE AS $$
@@ -8,7 +8,7 @@ LANGUAGE sql STABLE AS $$
 $$;
 
 -- The value for a dismissal's `seen`. It changes when the dismissal would answer something else. p_what is `doubts`, a finding's
--- code, or NULL. The result is NULL if the lease has no doubt, late change or difference to dismiss.
+-- code, or NULL. The result is NULL if the lease has no doubt or late change to dismiss.
 CREATE OR REPLACE FUNCTION lease.seen_token(p_kind text, p_lease text, p_what text) RETURNS text
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
@@ -21,9 +21,6 @@ BEGIN
       FROM lease.period_history h WHERE h.lease = p_lease AND h.kind = p_kind AND h.state = 'finished';
   ELSIF r.code = 'changed' THEN
     v_state := extract(epoch FROM coalesce(r.reported_at, r.since))::text;
-  ELSE
-    SELECT concat(l.fence) INTO v_state FROM lease.lease l
-     WHERE l.lease = p_lease AND l.kind = p_kind AND l.state = 'dead' AND (l.health).code = 'differs';
   END IF;
   RETURN left(lease.digest_of_cause(v_state), 8);
 END
@@ -55,8 +52,8 @@ LANGUAGE sql STABLE AS $$
   SELECT a.actor FROM lease.period_answer a WHERE a.lease = c.subject AND a.kind = c.kind AND a.cause_digest = lease.digest_of_cause(c.why)
 $$;
 
--- Whether a dismissal would answer a late change, a doubt or a difference that its `seen` does not name. One with a `cause` comes
--- from `leasectl outbox`, and answers none of them.
+-- Whether a dismissal would answer a late change or a doubt that its `seen` does not name. One with a `cause` comes
+-- from `leasectl outbox`, and answers neither.
 CREATE OR REPLACE FUNCTION lease.is_unseen(c lease.input) RETURNS boolean
 LANGUAGE plpgsql STABLE AS $$
 BEGIN

@@ -17,9 +17,9 @@ LANGUAGE plpgsql STABLE AS $$
 BEGIN
   IF c.transfer IS NOT NULL THEN
     t := lease.with_report(t, c.transfer::json, false);
-  ELSIF (d.lease).ended_at IS NOT NULL THEN
-    t.difference := NULL;
-  ELSE
+    -- An operator has stopped it in the application's database, before it had an item.
+    t.is_stopped := t.is_stopped OR (c.code = 'dropped' AND c.transfer::json ->> 'verdict' = 'stopped') IS TRUE;
+  ELSIF (d.lease).ended_at IS NULL THEN
     RETURN t;
   END IF;
   IF c.code IS DISTINCT FROM 'waiting' THEN
@@ -106,9 +106,7 @@ BEGIN
     WHEN (d.result).outcome IN ('cancelled', 'dismissed') THEN
       t.is_stopped := true;
       t.retried_after := NULL;
-      IF (l.health).code = 'differs' THEN
-        t.booked := coalesce(t.difference, 'unknown');
-      ELSIF lease.is_resting(l) THEN
+      IF lease.is_resting(l) THEN
         d.lease.health.code := 'dropped';
       END IF;
       -- An attempt that is under way may have found a hold, which it can no longer report.
@@ -124,6 +122,13 @@ BEGIN
         l.health.code := 'refused';
         d := (l, lease.applied(l, 'retried', p_changes_lease => true, p_payload => lease.operator_of(c)));
       END IF;
+    WHEN c.command = 'retry' AND c.verdict = 'paid_elsewhere' AND l.state IN ('ready', 'held') THEN
+      -- The item is open, so a Sender will find the record. Until then, only this copy would outlast a restore.
+      t := lease.after_retry(t, l, c, p_at);
+      t.is_reopened := false;
+      d.result.outcome := 'retried';
+      d.result.holder := NULL;
+      d.result.payload := lease.operator_of(c);
     WHEN c.command IN ('finish', 'fail', 'release') AND (d.result).changes_lease THEN
       t := lease.after_attempt(t, c, d);
     WHEN (d.result).outcome = 'requested' THEN

@@ -47,7 +47,7 @@ BEGIN
   INSERT INTO lease.transfer_payment VALUES (t.*)
   ON CONFLICT ON CONSTRAINT transfer_payment_pkey DO UPDATE SET
     payment = t.payment, is_paid_elsewhere = t.is_paid_elsewhere, is_disputed = t.is_disputed, state = t.state, amount = t.amount,
-    currency = t.currency, key_number = t.key_number, sendable_since = t.sendable_since, difference = t.difference, booked = t.booked,
+    currency = t.currency, key_number = t.key_number, sendable_since = t.sendable_since,
     is_stopped = t.is_stopped, is_reopened = t.is_reopened, retried_after = t.retried_after, resolved_at = t.resolved_at,
     upheld_payments = t.upheld_payments;
 END
@@ -94,7 +94,6 @@ DECLARE
   v_keyed_at constant timestamptz := to_timestamp(substring(p_report ->> 'keyed_at' FROM '^[0-9]{1,10}$')::double precision);
   v_bank constant text := (SELECT s.bank FROM lease.record_states s WHERE s.state = v_state);
 BEGIN
-  t.difference := substring(p_report ->> 'difference' FROM a_number);
   IF v_bank IS NULL OR v_payment IS NULL OR v_payment < t.payment
      OR v_payment = t.payment AND t.state IN ('sent', 'confirmed') AND v_bank <> 'yes' AND NOT p_is_verdict THEN
     RETURN t;
@@ -111,11 +110,11 @@ BEGIN
 END
 $$;
 
--- Whether an operator has stopped the transfer, and a Sender has nothing to book or list for it. No outbox can then request it.
+-- Whether an operator has stopped the transfer, and a Sender has nothing to book for it. No outbox can then request it.
 CREATE OR REPLACE FUNCTION lease.stays_stopped(t lease.transfer_payment) RETURNS boolean
 LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
-  RETURN t.is_stopped AND t.state IN ('new', 'unsent', 'held', 'denied') AND t.payment = 1 AND coalesce(t.booked, '0') ~ '^[-0.]+$';
+  RETURN t.is_stopped AND t.state IN ('new', 'unsent', 'held', 'denied') AND t.payment = 1;
 END
 $$;
 
@@ -136,7 +135,7 @@ BEGIN
     SELECT e.key, e.value FROM json_each(l.payload) e WHERE e.key <> 'transfer'
     UNION ALL
     SELECT 'transfer', json_strip_nulls(json_build_object(
-             'payment', t.payment, 'amount', t.amount, 'key_number', t.key_number, 'booked', t.booked,
+             'payment', t.payment, 'amount', t.amount, 'key_number', t.key_number,
              'sendable_since', floor(extract(epoch FROM t.sendable_since)), 'stopped', nullif(t.is_stopped, false),
              'reopened', nullif(t.is_reopened, false), 'retried_after', t.retried_after))) m);
 END

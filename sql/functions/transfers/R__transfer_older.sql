@@ -38,7 +38,6 @@ BEGIN
                                                WHERE s.lease = l.lease AND s.kind = l.kind));
   t.is_stopped := l.state = 'cancelled' OR journaled.last_event IS NOT DISTINCT FROM 'dismissed'
                   OR l.dismissed_at IS NOT NULL AND coalesce(v_code, '') NOT IN ('held', 'withheld', 'dropped');
-  t.booked := CASE WHEN v_code = 'differs' THEN 'unknown' END;
   RETURN t;
 END
 $$;

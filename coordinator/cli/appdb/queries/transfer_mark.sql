@@ -6,4 +6,4 @@ SELECT e ->> 0, e ->> 1, e ->> 2, e ->> 3, (e ->> 4)::int, (e ->> 5)::int, e ->>
 ON CONFLICT (run, payee) DO UPDATE SET state = EXCLUDED.state, amount = EXCLUDED.amount, key_number = EXCLUDED.key_number,
        sends = GREATEST(EXCLUDED.sends, CASE WHEN leasehold_transfer.state = 'begun' AND EXCLUDED.state = 'begun'
                                               AND leasehold_transfer.key_number = EXCLUDED.key_number THEN leasehold_transfer.sends ELSE 0 END),
-       detail = EXCLUDED.detail, verdict = EXCLUDED.verdict, keyed_at = NULL
+       detail = EXCLUDED.detail, verdict = EXCLUDED.verdict, keyed_at = NULL, seal = NULL, sent_at = NULL, account = NULL

@@ -8,4 +8,4 @@ SELECT e.its_run, e.its_payee, e.its_state, e.its_amount, e.its_key, e.its_sends
                                       its_currency varchar(12) CHARSET utf8mb4 PATH '$[7]', its_verdict varchar(14) CHARSET utf8mb4 PATH '$[8]')) AS e
 ON DUPLICATE KEY UPDATE sends = GREATEST(VALUES(sends), IF(state = 'begun' AND VALUES(state) = 'begun' AND key_number = VALUES(key_number), sends, 0)),
                         state = VALUES(state), amount = VALUES(amount), key_number = VALUES(key_number),
-                        detail = VALUES(detail), verdict = VALUES(verdict), keyed_at = NULL
+                        detail = VALUES(detail), verdict = VALUES(verdict), keyed_at = NULL, seal = NULL, sent_at = NULL, account = NULL

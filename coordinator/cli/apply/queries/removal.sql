@@ -37,7 +37,7 @@ BEGIN
     SELECT run, 'removed', 0, 0, 'done' FROM leasehold_job WHERE state = 'calendar' ON CONFLICT DO NOTHING;
   END IF;
 
-  FOR v_table IN SELECT t FROM unnest('{job,due,transfer,return}'::text[]) n, to_regclass('leasehold_' || n) t WHERE t IS NOT NULL LOOP
+  FOR v_table IN SELECT t FROM unnest('{job,due,transfer,return,returned,approval,account,entry,statement}'::text[]) n, to_regclass('leasehold_' || n) t WHERE t IS NOT NULL LOOP
     FOR v_login IN SELECT r.rolname FROM pg_roles r JOIN pg_class c ON c.oid = v_table AND c.relowner <> r.oid
                     WHERE r.rolname IN (current_setting('leasehold.login'), current_setting('leasehold.forwarder')) LOOP
       EXECUTE format('REVOKE ALL ON %s FROM %I', v_table, v_login);

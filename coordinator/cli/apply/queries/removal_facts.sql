@@ -3,7 +3,8 @@
 -- Returns what stands in the way of a removal; see removal.c.
 WITH unpaid AS (
   SELECT t.kind, t.lease, t.state, t.state = 'dropped' AS is_dropped FROM lease.transfers t
-   WHERE t.kind = ANY (string_to_array($1::text, ',')) AND t.item_state IN ('ready', 'held', 'dead', 'cancelled') AND t.is_owed),
+   WHERE t.kind = ANY (string_to_array($1::text, ',')) AND t.item_state IN ('ready', 'held', 'dead', 'cancelled') AND t.is_owed
+     AND t.state <> 'sent'),
 unexplained (lease) AS (
   SELECT json_array_elements_text($4::text::json) EXCEPT SELECT lease FROM unpaid),
 unreleased AS (

@@ -65,7 +65,8 @@ this: BEGIN
   DROP TABLE IF EXISTS leasehold_outbox, leasehold_fate, leasehold_forwarder, leasehold_source;
   SELECT COUNT(*) > 0 INTO v_has_keys FROM leasehold_effect WHERE resource <> '';
   IF @leasehold_drops_records THEN
-    DROP TABLE IF EXISTS leasehold_job, leasehold_due, leasehold_transfer, leasehold_return, leasehold_effect;
+    DROP TABLE IF EXISTS leasehold_job, leasehold_due, leasehold_transfer, leasehold_return, leasehold_returned, leasehold_effect;
+    DROP TABLE IF EXISTS leasehold_approval, leasehold_account, leasehold_entry, leasehold_statement;
   ELSEIF NOT v_has_keys THEN
     DROP TABLE IF EXISTS leasehold_effect;
   END IF;

@@ -1,2 +1,2 @@
--- A row if leasehold_transfer has the columns that release 0.6.0 lacked.
-SELECT FROM pg_attribute WHERE attrelid = to_regclass('leasehold_transfer') AND attname = 'noticed'
+-- A row if leasehold_transfer has the column whose name ends the query.
+SELECT FROM pg_attribute WHERE attrelid = to_regclass('leasehold_transfer') AND attname = $1

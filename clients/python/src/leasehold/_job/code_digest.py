@@ -131,9 +131,18 @@ class _Search:
 
 
 def _read_settings(settings: Any) -> dict[str, Any]:
-    """Returns Django's settings that are numbers, as a fee is. A text, such as a host's name, may differ by host."""
+    """Returns the numbers in Django's settings, such as a fee. A text, such as a host's name, may differ by host."""
     values = {name: getattr(settings._wrapped, name) for name in dir(settings._wrapped) if name.isupper()}
-    return {name: value for name, value in values.items() if type(value) in (int, float, Decimal)}
+    return {name: _numbers_in(value) for name, value in values.items()}
+
+
+def _numbers_in(value: Any) -> Any:
+    """Returns the value with None in place of all but its numbers and the keys of its dicts."""
+    if type(value) is dict:
+        return {key: _numbers_in(member) for key, member in value.items()}
+    if type(value) in (list, tuple):
+        return [_numbers_in(member) for member in value]
+    return value if type(value) in (int, float, Decimal) else None
 
 
 def _package_of(module_name: str) -> str:

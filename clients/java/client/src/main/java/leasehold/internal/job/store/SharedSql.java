@@ -35,13 +35,13 @@ public interface SharedSql {
                     + "carried varchar(50) NOT NULL, PRIMARY KEY (run, payee)");
     String DIFFERENCES = "SELECT payee, due, paid, booked, CASE WHEN paid IS NULL THEN 0 ELSE CAST(due AS "
             + "decimal(48, 18)) - CAST(paid AS decimal(48, 18)) END - booked AS difference FROM"
-            + " (SELECT t.payee, CASE WHEN t.state IN ('sent', 'confirmed') THEN t.amount END "
-            + "AS paid, COALESCE((SELECT d.amount FROM leasehold_due d WHERE d.run = t.run AND "
-            + "d.seal = $4 AND d.payee = t.payee), '0') AS due, COALESCE((SELECT "
-            + "SUM(CAST(e.amount AS decimal(48, 18))) FROM leasehold_entry e WHERE e.job = $2 "
-            + "AND e.origin = $3 AND e.payee = t.payee AND e.type = 'difference'), 0) AS booked"
-            + " FROM leasehold_transfer t WHERE t.run = $1 AND t.state NOT IN ('begun', "
-            + "'undecided', 'disputed')) compared";
+            + " (SELECT t.payee, CASE WHEN t.state IN ('sent', 'confirmed') AND "
+            + "COALESCE(t.receipt, '') <> '~file' THEN t.amount END AS paid, COALESCE((SELECT "
+            + "d.amount FROM leasehold_due d WHERE d.run = t.run AND d.seal = $4 AND d.payee = "
+            + "t.payee), '0') AS due, COALESCE((SELECT SUM(CAST(e.amount AS decimal(48, 18))) "
+            + "FROM leasehold_entry e WHERE e.job = $2 AND e.origin = $3 AND e.payee = t.payee "
+            + "AND e.type = 'difference'), 0) AS booked FROM leasehold_transfer t WHERE t.run ="
+            + " $1 AND t.state NOT IN ('begun', 'undecided', 'disputed')) compared";
     String ACCOUNT_MARK = "CASE WHEN CAST(account AS varchar) <> '' THEN "
             + "left(encode(sha256(convert_to(concat(payee, '/', account), 'UTF8')), 'hex'), 16)"
             + " || right(CAST(account AS varchar), 4) ELSE '' END";

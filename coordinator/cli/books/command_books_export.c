@@ -1,0 +1,208 @@
+/* leasectl books export: lists a released period's transfers for a batch file, and records that it has.
+ *
+ * A transfer gets here only through the release and a Sender, which have checked the approval, the holds and the stops. */
+#include "common/clock.h"
+#include "coordinator/cli/appdb/app_job.h"
+#include "coordinator/cli/appdb/transfer_record.h"
+#include "coordinator/cli/books/books.h"
+#include "coordinator/cli/cli_query.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/messages/word.h"
+
+#include <string.h>
+
+static const struct output_column columns[] = {
+    {"reference", "REFERENCE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"payee", "PAYEE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"amount", "AMOUNT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"currency", "CURRENCY", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"account", "ACCOUNT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+};
+
+struct export {
+    struct cli *cli;
+    struct books *books;
+    struct document *plan;
+    const char *run;
+    struct buf kind; /* of the transfers */
+    struct error error;
+};
+
+static bool has_accounts(const struct export *export) {
+    return document_text(export->plan, "accounts") != NULL;
+}
+
+static bool execute(struct export *export, const char *sql, const char *const *parameters, size_t count) {
+    struct buf statement = BUF_INIT;
+    books_append_statement(export->books->db, sql, parameters, count, export->plan, &statement);
+    bool is_ok = app_job_query(export->books->db, buf_text(&statement), NULL, 0, NULL, &export->error);
+    buf_release(&statement);
+    return is_ok;
+}
+
+static void keep_kind(void *context, const struct app_row *row) {
+    struct export *export = context;
+    struct document *plan = NULL;
+    struct error ignored;
+    if (!document_parse(row->values[0], row->sizes[0], &plan, &ignored))
+        return;
+    const char *prefix = document_text(plan, "transfers.prefix"), *kind = document_text(plan, "transfers.kind");
+    size_t size = strlen(export->run);
+    bool is_own = prefix != NULL && strncmp(prefix, export->run, size) == 0 && strcmp(prefix + size, "/") == 0;
+    if (is_own && kind != NULL && export->kind.size == 0)
+        buf_append_text(&export->kind, kind);
+    document_free(plan);
+}
+
+static bool find_kind(struct export *export) {
+    const char *const parameters[] = {export->run, buf_text(&export->books->period)};
+    return app_job_query(export->books->db, cli_query("books/export_kind"), parameters, 2,
+                         &(struct app_reader){keep_kind, export}, &export->error) &&
+           (export->kind.size > 0 ||
+            error_set(&export->error, ERROR_REJECT, "books", "the release of %s has not finished yet", export->run));
+}
+
+static bool accept_account(struct export *export, const char *key) {
+    const char *actor, *reason;
+    if (!has_accounts(export))
+        return error_set(&export->error, ERROR_REJECT, "usage", "the seal of %s declares no accounts", export->run);
+    if (!word_check_who(&export->cli->arguments, &export->error) ||
+        !word_read_who(&export->cli->arguments, &actor, &reason, &export->error))
+        return false;
+    struct buf currency = BUF_INIT, payee = BUF_INIT, who = BUF_INIT;
+    bool is_ok = books_check_payee(export->books, key, &currency, &export->error);
+    buf_append(&payee, key, strlen(key) - (currency.size > 0 ? currency.size + 1 : 0));
+    buf_appendf(&who, "%s: %s", actor, reason);
+    const char *const parameters[] = {export->run, key, buf_text(&payee), buf_text(&who)};
+    is_ok = is_ok && execute(export, cli_query("books/export_new_account"), parameters, 4);
+    buf_release(&currency);
+    buf_release(&payee);
+    buf_release(&who);
+    return is_ok;
+}
+
+static bool take(struct export *export, const char *file) {
+    char now[TRANSFER_TIME_SIZE];
+    const char *const parameters[] = {export->run, document_text(export->plan, "seal"), file,
+                                      transfer_record_format_now(now)};
+    struct buf sql = BUF_INIT;
+    buf_appendf(&sql, "%s%s", cli_query("books/export_take"),
+                has_accounts(export) ? cli_query("books/export_same_account") : "");
+    bool is_ok = execute(export, buf_text(&sql), parameters, 4);
+    buf_release(&sql);
+    return is_ok;
+}
+
+/* One transfer passes the outbox again. The forwarder then notices a restore that loses the export. */
+static bool leave_trace(struct export *export, const char *reference) {
+    struct transfer_record record = {0};
+    struct app_db *db = export->books->db;
+    bool is_ok = transfer_record_read(db, reference, &record, &export->error) &&
+                 transfer_record_enqueue(db, buf_text(&export->kind), reference, &record, &export->error);
+    transfer_record_release(&record);
+    return is_ok;
+}
+
+static bool print(struct export *export, const char *file, size_t *ret_count) {
+    struct cli *cli = export->cli;
+    struct buf sql = BUF_INIT, statement = BUF_INIT;
+    struct output output;
+    buf_appendf(&sql, "SELECT reference, payee, amount, currency, %s FROM (%s) listed\n%s ORDER BY reference",
+                has_accounts(export) ? "marks.number" : "NULL", cli_query("books/export_list"),
+                has_accounts(export) ? cli_query("books/export_accounts") : "");
+    books_append_statement(export->books->db, buf_text(&sql), (const char *const[]){export->run, file}, 2, export->plan,
+                           &statement);
+    output_begin(&output, cli->out, cli->format, cli->colored, columns, sizeof columns / sizeof *columns);
+    bool is_ok = books_print(export->books->db, &statement, &output, &export->error);
+    *ret_count = output_end(&output);
+    buf_release(&sql);
+    buf_release(&statement);
+    return is_ok && (fflush(cli->out) == 0 || error_set(&export->error, ERROR_REJECT, "books", "cannot write the list"));
+}
+
+static bool note_rest(struct export *export) {
+    const char *const parameters[] = {export->run, document_text(export->plan, "seal")};
+    struct buf left = BUF_INIT, unpaid = BUF_INIT;
+    bool is_ok = books_read_text(export->books->db, "books/export_unpaid", parameters, 2, &unpaid, &export->error) &&
+                 books_read_text(export->books->db, "books/export_left", parameters, 1, &left, &export->error);
+    if (unpaid.size > 0)
+        cli_note(export->cli,
+                 "%s further payees are waiting for a worker, held, stopped or refused; see 'leasectl transfer ls'. A "
+                 "later export lists those that go on",
+                 unpaid.data);
+    if (left.size > 0 && has_accounts(export))
+        cli_note(export->cli,
+                 "left out, unless a worker has only just added them, because they have no account or it has changed "
+                 "since the approval:%s. Once a payee has confirmed it, export again with --new-account PAYEE",
+                 left.data);
+    buf_release(&left);
+    buf_release(&unpaid);
+    return is_ok;
+}
+
+/* The file's name is printed before its lines, so that a list which is lost can be printed again. */
+static bool make_file(struct export *export, size_t *ret_count) {
+    const char *confirmed = arguments_text(&export->cli->arguments, "new-account");
+    char file[CLOCK_TEXT_SIZE];
+    struct buf first = BUF_INIT;
+    clock_format(clock_wall_us(), file);
+    bool is_ok = books_read_released(export->books, &export->plan, &export->error) && find_kind(export) &&
+                 books_require_live_outbox(export->books->db, buf_text(&export->kind), &export->error) &&
+                 (confirmed == NULL || accept_account(export, confirmed)) && take(export, file) &&
+                 books_read_text(export->books->db, "books/export_first", (const char *const[]){export->run, file}, 2,
+                                 &first, &export->error);
+    if (is_ok && first.size > 0) {
+        cli_note(export->cli, "these transfers now count as paid, so upload them. To print them again, add --file %s",
+                 file);
+        is_ok = leave_trace(export, first.data) && print(export, file, ret_count);
+    }
+    buf_release(&first);
+    return is_ok && note_rest(export);
+}
+
+static enum cli_exit act(struct cli *cli, struct books *books) {
+    const char *file = arguments_text(&cli->arguments, "file");
+    struct export export = {.cli = cli, .books = books, .run = buf_text(&books->run)};
+    size_t count = 0;
+    if (file == NULL && output_is_table(cli->format))
+        return cli_fail(cli, CLI_USAGE, "add -o tsv or -o json. To only look, use 'leasectl books payments'",
+                        "an export counts its transfers as paid, so it needs the format of a file");
+    bool is_ok = file == NULL ? make_file(&export, &count)
+                              : books_read_plan(books->db, export.run, &export.plan, &export.error) &&
+                                    print(&export, file, &count);
+    if (is_ok && file != NULL && count > 0)
+        cli_note(cli, "this is an earlier file, so upload it only if the bank does not have it");
+    document_free(export.plan);
+    buf_release(&export.kind);
+    if (!is_ok)
+        return books_fail(cli, &export.error);
+    if (count == 0)
+        return cli_fail(cli, CLI_NO, "'leasectl books payments' has each payment's file as its receipt",
+                        file != NULL ? "that file has no transfer" : "no transfer waits for a batch file");
+    return CLI_YES;
+}
+
+static enum cli_exit run(struct cli *cli) {
+    return books_run(cli, true, act);
+}
+
+const struct cli_command command_books_export = {
+    .name = "books export",
+    .usage = "KIND/JOB/PERIOD -o tsv|json [--file NAME]",
+    .summary = "list a released period's transfers for a batch file, each of them once",
+    .help = "It lists the transfers that a Sender for batch files has passed, and records them as paid. So it needs the\n"
+            "approval and the release, and a second export lists only those that were held or have been retried since.\n"
+            "If the seal declares accounts, each line has one, and an account that has changed is left out.\n"
+            "\n"
+            "Exit code 1: the period is not released, or nothing is left to list. Needs the application's database.\n",
+    .examples = "$ leasectl books export settlement/royalties/2026-06 -o tsv\n  prints June's file for the bank\n",
+    .options =
+        (const struct argument_option[]){{"file", 0, "NAME", "print an earlier file again, and record nothing"},
+                                         {"new-account", 0, "PAYEE", "this payee has confirmed the changed account"},
+                                         {"actor", 0, "NAME", "the operator's name; required with --new-account"},
+                                         {"reason", 0, "TEXT", "recorded with the payment; required with --new-account"},
+                                         {0}},
+    .words_least = 1,
+    .words_most = 1,
+    .run = run,
+};
