@@ -39,7 +39,7 @@ CREATE OR REPLACE VIEW lease.choice_types (name, condition, command, destroys) A
   ('earlier_code', 'if the period finished without a seal, once this job''s earlier code has sent it, to see that', 'leasectl jobs %2$s', NULL),
   ('same_money', 'if it is the same money, once the job gives that payee the id and the amount of the earlier release again', 'leasectl start-over %1$s --discard%6$s %4$s', 'the period''s output, at the job''s next call'),
   ('input_restored', 'to pay as before the redo, once you have put the job''s input back', 'leasectl start-over %1$s --discard%6$s %4$s', 'the period''s output, at the job''s next call'),
-  ('differences_booked', 'once you have booked the differences of this period, and of the next unless you redo that too, as corrections; money that is paid twice comes back only out of later earnings', 'leasectl dismiss %1$s%8$s %4$s', NULL),
+  ('differences_booked', 'once corrections make up for what this period, and the next unless you redo that too, would pay twice; money that is paid twice comes back only out of later earnings', 'leasectl dismiss %1$s%8$s %4$s', NULL),
   ('other_money', 'if the payee has not got this money already, under another id or in another period, or once a correction deducts it; otherwise it is paid twice', 'leasectl dismiss %1$s%8$s %4$s', NULL),
   ('redo_earlier', 'if no other code has sent it, and the job''s input has each refund or other edit, to compute and seal the period again', 'leasectl start-over %5$s --discard%6$s %4$s', 'the earlier job''s output for the period, with each edit since the seal: a refund that only that output shows is paid out'),
   ('found_right', 'once you have checked that its output is right', 'leasectl dismiss %1$s%7$s %4$s', NULL),

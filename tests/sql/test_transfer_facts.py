@@ -50,16 +50,17 @@ def test_stop_of_a_held_transfer__keeps_the_outbox_from_requesting_it(lane, verb
     assert forward(lane) == "requested"
 
 
-@pytest.mark.parametrize("verb", ["dismiss", "retire", "cancel"])
-def test_difference__is_booked_only_by_a_dismissal_that_has_seen_it(lane, verb):
+def test_payment_by_hand__is_remembered_while_the_item_is_open(lane):
     forward(lane)
-    attempt(lane, "fail", {"state": "sent", "amount": "70", "payment": 1}, code="differs")
-    operate(lane, verb)
-    assert lane.query("SELECT code FROM lease.dead_transfers") == [("differs",)]
-    assert (
-        operate(lane, "dismiss", seen=lane.value("SELECT lease.seen_token(%s, %s, NULL)", [KIND, NAME])) == "dismissed"
-    )
-    assert lane.query("SELECT code FROM lease.dead_transfers") == []
+    record = {"state": "confirmed", "amount": "50", "payment": 1, "verdict": "paid_elsewhere"}
+    assert operate(lane, "retry", verdict="paid_elsewhere", transfer=json.dumps(record)) == "retried"
+    assert (restored(lane), operate(lane, "cancel")) == (("confirmed", "50", 1), "out_of_step")
+
+
+def test_stop_that_a_sender_finds_in_the_record__is_remembered(lane):
+    forward(lane)
+    attempt(lane, "fail", {"state": "unsent", "amount": "0", "payment": 1, "verdict": "stopped"}, code="dropped")
+    assert lane.query("SELECT is_stopped FROM lease.transfer_payment") == [(True,)]
 
 
 def test_retry_of_the_listed_transfers__does_not_end_a_cancel(lane):
@@ -96,21 +97,6 @@ def test_restore__leaves_listed_what_an_earlier_installation_may_have_paid(lane)
     assert is_dismissed_by_a_restore()
 
 
-@pytest.mark.parametrize("item", ["none", "present", "of an earlier release"])
-def test_adopted_difference__reaches_the_sender_and_makes_no_sent_transfer_new(lane, item):
-    if item != "none":
-        forward(lane)
-        attempt(lane, "finish", {"state": "sent", "amount": "70", "payment": 1})
-    if item == "of an earlier release":
-        lane.query("DELETE FROM lease.transfer_payment")
-    lane.query("SELECT lease.adopt_differences(%s, %s)", [json.dumps([KIND]), json.dumps([NAME])])
-    if item != "none":
-        assert restored(lane)[0] == "begun"
-    if item != "of an earlier release":
-        forward(lane)
-        assert attempt(lane, "release")["transfer"]["booked"] == "unknown"
-
-
 def test_payment__is_undone_by_no_cancel_and_by_no_sender_on_a_restored_database(lane):
     forward(lane)
     attempt(lane, "release", {"state": "confirmed", "amount": "60", "payment": 2})
@@ -135,7 +121,7 @@ def test_restore_of_the_coordinator__takes_lost_grants_and_cancels_from_the_topi
 @pytest.mark.parametrize("value", [None, [], {}, "", "x", -1, 1e99, 2**70, "٣", True])
 def test_report_that_is_not_well_formed__fails_no_batch(lane, value):
     forward(lane)
-    for field in ("state", "payment", "amount", "key_number", "keyed_at", "difference", "currency", "verdict"):
+    for field in ("state", "payment", "amount", "key_number", "keyed_at", "currency", "verdict"):
         attempt(lane, "release", {"state": "begun", "amount": "70", "payment": 1, field: value})
     assert restored(lane) == ("begun", "70", 1)
 

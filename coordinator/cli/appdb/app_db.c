@@ -166,7 +166,10 @@ static bool query_postgresql(struct db *db, const char *sql, const struct app_re
 void app_db_append_statement(struct app_db *db, const char *sql, const char *const *parameters, size_t parameter_count,
                              struct buf *text) {
     for (const char *at = sql; *at != '\0'; at++) {
-        if (at[0] == '$' && at[1] >= '1' && at[1] <= '9' && (size_t)(at[1] - '1') < parameter_count)
+        bool begins_comment = (at == sql || at[-1] == '\n') && strncmp(at, "-- ", 3) == 0;
+        if (begins_comment) /* A value's line break would end the comment, and make the rest of the value SQL. */
+            at += strcspn(at, "\n") - 1;
+        else if (at[0] == '$' && at[1] >= '1' && at[1] <= '9' && (size_t)(at[1] - '1') < parameter_count)
             append_literal(db, parameters[*++at - '1'], text);
         else
             buf_append_byte(text, *at);

@@ -1,5 +1,5 @@
 /* leasectl retry, cancel and dismiss, for one lease or all that match a filter; leasectl retire. */
-#include "coordinator/cli/books/unreleased_transfer.h"
+#include "coordinator/cli/books/itemless_transfer.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/messages/exchange.h"
 #include "coordinator/cli/guard/pins.h"
@@ -205,7 +205,14 @@ static enum cli_exit run(struct cli *cli, const struct action *action) {
     return word_send_command(cli, action->command, compose_one, action);
 }
 
+static bool names_one_lease(const struct cli *cli) {
+    return cli->arguments.word_count == 1 && find_filter(&cli->arguments) == NULL;
+}
+
 static enum cli_exit run_retry(struct cli *cli) {
+    enum cli_exit code = CLI_YES;
+    if (names_one_lease(cli) && itemless_transfer_retry(cli, &code))
+        return code;
     return run(cli, &(struct action){LEASE_COMMAND_RETRY,
                                      "dead,failed",
                                      {"dead", "failed", "cancelled"},
@@ -217,7 +224,7 @@ static enum cli_exit run_retry(struct cli *cli) {
 
 static enum cli_exit run_cancel(struct cli *cli) {
     enum cli_exit code = CLI_YES;
-    if (cli->arguments.word_count == 1 && find_filter(&cli->arguments) == NULL && unreleased_transfer_stop(cli, &code))
+    if (names_one_lease(cli) && itemless_transfer_stop(cli, &code))
         return code;
     return run(
         cli,

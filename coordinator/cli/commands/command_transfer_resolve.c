@@ -4,7 +4,7 @@
 #include "coordinator/cli/listing.h"
 #include "coordinator/cli/appdb/transfer_record.h"
 #include "coordinator/cli/books/books.h"
-#include "coordinator/cli/books/unreleased_transfer.h"
+#include "coordinator/cli/books/itemless_transfer.h"
 #include "coordinator/cli/cli_query.h"
 #include "coordinator/report/text.h"
 #include "coordinator/report/transfer_states.h"
@@ -216,7 +216,7 @@ static enum cli_exit fail_as_paid(struct cli *cli, const struct verdict *verdict
 static enum cli_exit check_unreleased(struct cli *cli, struct verdict *verdict) {
     struct error error;
     buf_reset(&verdict->currency);
-    if (!unreleased_transfer_check(cli, verdict->db, verdict->reference, &verdict->currency, &error))
+    if (!itemless_transfer_check(cli, verdict->db, verdict->reference, &verdict->currency, &error))
         return books_fail(cli, &error);
     if (verdict->amount == NULL || *verdict->amount == '-')
         return cli_fail(cli, CLI_USAGE, "give what you pay as --amount", "the period of %s is not released yet",

@@ -7,7 +7,7 @@ The approver approves whatever has finished. The operator knows only `leasectl s
 import datetime
 from decimal import Decimal
 
-from corrections_page import month_before
+from own_corrections import month_before
 from example_shop import last_month
 from leasectl import NO, YES, all_problems
 from operators import Operator, in_parallel
@@ -70,8 +70,7 @@ class EarningsSearch:
         for seller in self.sellers.values():
             seller.trade(month)
         self._store_sales(month)
-        bonuses = [(number, one.bonuses[month], "bonus", f"{month}-15") for number, one in self.sellers.items()]
-        self._insert("correction (seller_id, amount, reason, booked_at)", [row for row in bonuses if row[1]])
+        self._store_bonuses(month)
         in_next_month = datetime.datetime.fromisoformat(f"{month}-28T00:00Z") + datetime.timedelta(days=4)
         self.shop.now = in_next_month.replace(day=1)
         self.timer()
@@ -141,7 +140,7 @@ class EarningsSearch:
         self.sales(month)
         self.timer()
         changes = [one for one in self._read_problems() if (one["subject"], one["code"]) == (JOB + month, "late_rows")]
-        self.shop.book_differences(month)
+        self._book_corrections(month)
         self.sales(month)
         self.timer()
         for change in changes:
@@ -165,7 +164,7 @@ class EarningsSearch:
         self.timer()
 
     def _book_and_dismiss(self, month, problems):
-        self.shop.book_differences(month)
+        self._book_corrections(month)
         in_parallel(lambda problem: self.follow(problem, "dismiss").check(YES), problems)
         codes = {problem["code"] for problem in problems}
         if "late_rows" in codes:
@@ -186,7 +185,7 @@ class EarningsSearch:
         self.pay()
         problems = self._read_problems()
         self._check(not problems, "Advice ends", [problem["detail"] for problem in problems[:3]])
-        carried = dict(self.shop.app.query("SELECT seller_id, carried FROM payout WHERE period = %s", self.months[-1]))
+        carried = self._read_carried()
         unpaid = self._read_unpaid()
         for number, seller in self.sellers.items():
             parts = seller.paid, carried.get(number, 0), unpaid.get(number, 0)
@@ -203,7 +202,9 @@ class EarningsSearch:
         return unpaid
 
     def _check_payments(self):
-        payments = self.shop.read_statement()[self.payment_count :]
+        statement = self.shop.read_statement()
+        self._check_export(statement)
+        payments = statement[self.payment_count :]
         self.payment_count += len(payments)
         for payment in payments:
             month, payee = payment["reference"].removeprefix(JOB).split("/")
@@ -217,6 +218,11 @@ class EarningsSearch:
             self._check(month not in self.outdated - self.released, "Up to date", f"{month} was paid from old sales")
             self.released.add(month)
 
+    def _check_export(self, statement):
+        exported = self.shop.ctl("books", "payments", JOB.rstrip("/"), "-o", "json").check(YES).json
+        ours, theirs = ({(one["reference"], Decimal(one["amount"])) for one in rows} for rows in (exported, statement))
+        self._check(ours == theirs, "The books equal the bank", sorted(ours ^ theirs)[:3])
+
     def _check(self, holds, rule, finding, seller=None):
         if not holds:
             history = f" (seller {seller.number}: {'; '.join(seller.history)})" if seller else ""
@@ -226,6 +232,16 @@ class EarningsSearch:
 
     def _account_of(self, seller):
         return "closed" if seller.is_account_closed else f"account-{seller.number}"
+
+    def _store_bonuses(self, month):
+        bonuses = [(number, one.bonuses[month], "bonus", f"{month}-15") for number, one in self.sellers.items()]
+        self._insert("correction (seller_id, amount, reason, booked_at)", [row for row in bonuses if row[1]])
+
+    def _read_carried(self):
+        return dict(self.shop.app.query("SELECT seller_id, carried FROM payout WHERE period = %s", self.months[-1]))
+
+    def _book_corrections(self, month):
+        self.shop.book_differences(month)
 
     def _store_sales(self, month):
         day = f"{month}-15"

@@ -1,5 +1,6 @@
 """An operator who knows the bank's statement and what leasectl prints, and who believes each exit status."""
 
+import collections
 import re
 import shlex
 from concurrent.futures import ThreadPoolExecutor
@@ -10,7 +11,7 @@ RUN = "settlement/pay/2026-06"
 PREFIX = f"transfers/{RUN}/"
 COMMAND_STOPS = {"a cancel", "a dismissal"}
 ADOPTED_STOP = "a stop before the adoption"
-DIFFERENCE = re.compile(r"(?P<sent>-?\d+|some)(?P<other_currency> [A-Z]+)? was sent, and (?P<due>-?\d+)")
+MOVED = "may have moved paid money"
 
 
 def in_parallel(act, things):
@@ -70,12 +71,9 @@ class Operator:
 
     def dismiss(self, account):
         problem = self.listed.pop(account.key, None)
-        differs = problem and problem["problem"] == "transfer_differs"
-        correction = self._read_correction(account) if differs else account.correction
         if self._command(account, "dismiss", problem=problem):
             account.stops.add("a dismissal")
-            account.is_dismissed = not differs
-            account.correction = correction
+            account.is_dismissed = True
 
     def by_hand(self, account):
         if done := self._command(account, "transfer resolve", "--paid-elsewhere"):
@@ -119,6 +117,27 @@ class Operator:
         in_parallel(self._requeue, [self.accounts[key] for key in withdrawn])
         return bool(listed or withdrawn or "dead" in self.other_problems)
 
+    def book_differences(self):
+        """Books them if `stuck` asks for that after the release's next call. Returns what is booked, by account."""
+        self.deployment.call("release")
+        for problem in all_problems(self.deployment.ctl):
+            if problem["code"] == "differences":
+                self.follow(problem, "--book").check(YES)
+        booked = collections.Counter()
+        for entry in self.deployment.ctl("books", "entries", RUN.rpartition("/")[0], "-o", "json").check(YES).json:
+            booked[entry["payee"]] += int(entry["amount"])
+        return booked
+
+    def read_payments(self):
+        """Adds up the payments that the books are certain of, and names the accounts of the others."""
+        paid, uncertain = collections.Counter(), set()
+        for row in self.deployment.ctl("books", "payments", RUN, "-o", "json").check(YES).json:
+            if row["state"] == "paid":
+                paid[row["payee"]] += int(row["amount"])
+            elif row["state"] == "unknown":
+                uncertain.add(row["payee"])
+        return paid, uncertain
+
     def _requeue(self, account):
         self.deployment.operate("outbox", "withdraw", "transfers", f"{RUN}/{account.key}", "--requeue").check(YES)
         account.stops -= {*COMMAND_STOPS, ADOPTED_STOP}
@@ -127,9 +146,7 @@ class Operator:
         problem = self.listed[account.key]
         if problem["problem"] == "transfer_undecided":
             self.verdict(account)
-        elif problem["problem"] == "transfer_differs":
-            self.dismiss(account)
-        elif "leasectl retry" in str(problem["choices"]):
+        elif "leasectl retry" in str(problem["choices"]) and not self._has_moved(account):
             self.retry(account)
         else:
             self.by_hand(account)
@@ -155,14 +172,6 @@ class Operator:
         number = int(account.payments[-1].reference.partition("/payment-")[2] or 1)
         return account.payments[-1] if len(reversals) < number else None
 
-    def _read_correction(self, account):
-        """What is booked for a later period once the operator has done what the transfer's detail says."""
+    def _has_moved(self, account):
         (row,) = self.deployment.ctl("transfer", "ls", PREFIX + account.key, "-o", "json").check(YES).json
-        amounts = DIFFERENCE.search(row.setdefault("detail", "missing"))
-        account.check(amounts, "Advice ends", f"it is listed as differing, but its detail is {row['detail']}")
-        if not amounts:
-            return account.correction
-        if left := re.search(r"(-?\d+) is left to book", row["detail"]):
-            return account.correction + int(left[1])
-        difference = int(amounts["due"]) - (0 if amounts["other_currency"] else int(amounts["sent"]))
-        return difference if "must add up to" in row["detail"] else account.correction + difference
+        return MOVED in row.get("detail", "")

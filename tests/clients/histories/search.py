@@ -263,16 +263,16 @@ class Search:
         for _ in range(ADVICE_ROUNDS_MAX):
             self.work()
             dropped = {key for key, state in self.states.items() if state == "dropped"} - self.operator.withdrawn
-            unpaid = [self.accounts[key] for key in dropped if not self._is_settled(self.accounts[key])]
+            unpaid = [one for one in map(self.accounts.get, dropped) if one.due and not one.total]
             in_parallel(self.operator.retry, unpaid)
             if not (self.operator.follow_advice() or unpaid or "waiting" in self.states.values()):
                 break
+        booked, (paid, uncertain) = self.operator.book_differences(), self.operator.read_payments()
         for key, account in self.accounts.items():
-            state = self.states.get(key)
+            state, account.correction = self.states.get(key), booked[key]
+            finding = f"the books have paid {paid[key]}, and the payee holds {account.total}"
+            account.check(paid[key] == max(account.total, 0) or key in uncertain, "The books agree", finding)
             is_left_stopped = state is None and key in self.left_dropped
             finding = f"{account.due} is due, {account.total} paid, {account.correction} booked, and it is {state}"
-            has_ended = self._is_settled(account) and state in ("sent", "dropped", None)
+            has_ended = account.total + account.correction == account.due and state in ("sent", "dropped", None)
             account.check(has_ended or is_left_stopped, "Advice ends", finding)
-
-    def _is_settled(self, account):
-        return account.total + account.correction == account.due

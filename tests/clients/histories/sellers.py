@@ -56,9 +56,11 @@ class Seller:
     def earned(self):
         return sum(map(self._earned_in, self.rates))
 
+    def share_in(self, month):
+        return (sum(self.sales_of(month)) * self.rates[month]).quantize(self.unit, ROUND_HALF_UP)
+
     def _earned_in(self, month):
-        share = sum(self.sales_of(month)) * self.rates[month]
-        return share.quantize(self.unit, ROUND_HALF_UP) + self.bonuses[month]
+        return self.share_in(month) + self.bonuses[month]
 
     def _note_worth(self, month):
         self.most_earned[month] = max(self.most_earned[month], self._earned_in(month))

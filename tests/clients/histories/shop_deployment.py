@@ -1,4 +1,4 @@
-"""A deployment whose application is an example, with the code of corrections.md and the examples' bank."""
+"""A deployment whose application is an example, with corrections and the examples' bank."""
 
 import datetime
 import json
@@ -7,7 +7,7 @@ import shutil
 import sys
 from decimal import Decimal
 
-import corrections_page
+import own_corrections
 import release
 from applications import python_environment
 from deployment import HERE, Deployment
@@ -37,6 +37,8 @@ class ShopDeployment(Deployment):
         self.job_file = self.source / ("shop/jobs.py" if client == "python" else "src/main/java/shop/Royalties.java")
         self.now = None
         self.version = 1
+        self.has_books = False
+        """Whether Leasehold keeps the corrections and balances, and not the application."""
 
     def open_shop(self, first_month):
         self.first_month = first_month
@@ -56,7 +58,8 @@ class ShopDeployment(Deployment):
 
     def copy_example(self):
         shutil.copytree(release.ROOT / "examples" / self.framework, self.source)
-        corrections_page.follow(self.framework, self.source)
+        add_corrections = own_corrections.add_minimum if self.has_books else own_corrections.follow
+        add_corrections(self.framework, self.source)
 
     def deploy(self):
         """The new version's watched query has one more condition, which is always true."""
@@ -83,9 +86,9 @@ class ShopDeployment(Deployment):
 
     def book_differences(self, month):
         """The server's clock is not that of the search, so the query gets the time as a constant."""
-        query = corrections_page.differences_query(self.framework, self.scheme, month)
+        query = own_corrections.differences_query(self.framework, self.scheme, month)
         query = re.sub(r"now\(\)|UTC_TIMESTAMP\(\)", f"TIMESTAMP '{self.now:%F %T}'", query)
-        self.app.query(corrections_page.block("book") + query)
+        self.app.query(own_corrections.block("book") + query)
         assert not self.app.query(query), "a second run would book more"
 
     def _have_transfers_ended(self):
@@ -100,7 +103,7 @@ class ShopDeployment(Deployment):
         return " GROUP BY seller_id", f" AND id <> -{self.version} GROUP BY seller_id"
 
     def _replace_job(self, pattern, new):
-        corrections_page.rewrite(self.job_file, pattern, new)
+        own_corrections.rewrite(self.job_file, pattern, new)
         self.restart()
 
     def restart(self):

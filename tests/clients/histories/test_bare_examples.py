@@ -8,7 +8,7 @@ from decimal import Decimal
 import pytest
 
 import release
-from corrections_page import month_before, rewrite
+from own_corrections import month_before, rewrite
 from example_shop import last_month
 from leasectl import YES, all_problems
 from operators import Operator

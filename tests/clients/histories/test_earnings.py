@@ -5,6 +5,7 @@ import datetime
 
 import pytest
 
+from books_search import BooksSearch
 from earnings_search import EarningsSearch, random_steps
 from leasectl import YES
 from operators import Operator
@@ -38,9 +39,9 @@ def shop_on(request, postgres, kafka, build, folder):
 
 @pytest.fixture
 def check(shop_on, folder, seeded):
-    def check(steps, stack, sellers):
+    def check(steps, stack, sellers, search=BooksSearch):
         with shop_on(stack) as shop:
-            failures = EarningsSearch(shop, steps, seeded, sellers).run()
+            failures = search(shop, steps, seeded, sellers).run()
         (folder / "failures.txt").write_text("\n".join(failures))
         shortest = {line.partition(":")[0]: line for line in sorted(failures, key=len, reverse=True)}
         if failures:
@@ -53,6 +54,11 @@ def check(shop_on, folder, seeded):
 @pytest.mark.parametrize("stack", ["python on postgresql", "java on mariadb"], ids=["django-shop", "spring-shop"])
 def test_sample(check, stack):
     check(SAMPLE.split(), stack, sellers=24)
+
+
+@pytest.mark.parametrize("stack", ["python on postgresql", "java on mariadb"], ids=["django-shop", "spring-shop"])
+def test_job_with_corrections_of_its_own(check, stack):
+    check(SAMPLE.split(), stack, sellers=24, search=EarningsSearch)
 
 
 @pytest.mark.parametrize("stack", STACKS[:2], ids=["django-shop", "spring-shop"])

@@ -65,7 +65,7 @@ class Month:
         """Gives the job and its release new names and empty tables. The kind stays."""
         self.tag = secrets.token_hex(3)
         self.job, self.release_job = f"정산-{self.tag}", f"send-{self.tag}"
-        for table in ("royalty", "booked", "unbooked", "on_hold", "statement"):
+        for table in ("royalty", "booked", "unbooked", "on_hold", "statement", "seller"):
             self.app.query(f"DELETE FROM {table}")
 
     @property
@@ -126,6 +126,16 @@ class Month:
     def problems(self, code, ending=""):
         found = self.ctl("stuck", "--problem", code, "-n", "1000", "-o", "json").json
         return [one for one in found if self.tag in one["subject"] and one["subject"].endswith(ending)]
+
+    def differences(self):
+        """What `leasectl books differences` shows, by payee."""
+        rows = self.ctl("books", "differences", self.run, "-o", "json").check(YES).json
+        return {row["payee"]: row["difference"] for row in rows}
+
+    def reported(self):
+        """The period's findings in `stuck` after another call of the release, by their codes."""
+        self.release()
+        return {problem["code"]: problem for problem in self.problems("late_change")}
 
     def follow(self, problem, word):
         """Runs the whole command of the one choice that has the word."""

@@ -25,6 +25,7 @@ TABLES = [
     "CREATE TABLE royalty (period varchar(20), payee varchar(300){0}, amount varchar(30), cents int, status char(9))",
     "CREATE TABLE booked (reference varchar(300){0}, amount varchar(30), receipt varchar(100))",
     "CREATE TABLE statement (period varchar(20), id int)",
+    "CREATE TABLE seller (name varchar(100){0} PRIMARY KEY, iban varchar(40){0})",
     "CREATE TABLE exchange (factor int)",
 ]
 _OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -108,7 +109,10 @@ class Python:
         } | more
         if columns := options.get("seal"):
             more["seal"] = leasehold.Seal(
-                payee=columns[0], amount=columns[1], also=columns[2:], currency=options.get("currency")
+                payee=columns[0],
+                amount=columns[1],
+                also=columns[2:],
+                **{name: options.get(name) for name in ("currency", "account", "minimum")},
             )
             more["totals"] = lambda chunk: {"payees": execute(chunk.connection, "SELECT count(*) FROM royalty")[0][0]}
         if statement := options.get("discard"):
@@ -131,7 +135,7 @@ class Python:
     def work(self, kind, lookup, once=False):
         """`lookup` is yes, no, or the payees' own choice. `once`: a second attempt at an item does nothing.
 
-        With `direct` for `lookup`, the worker's handler is the Sender itself.
+        With `direct` for `lookup`, the worker's handler is the Sender itself. With `file`, it is one for batch files.
         """
 
         def record(connection, transfer, receipt):
@@ -170,6 +174,9 @@ class Python:
 
         if self.kit:
             self.kit.work(kind, handle)
+        elif lookup == "file":
+            by_file = leasehold.Sender(leasehold.to_batch_file, hold=hold, record=record, database=self.database)
+            self.workers.append(self.client.worker(kind, by_file, concurrency=4))
         elif lookup == "direct":
             self.workers.append(self.client.worker(kind, sender(None, None), concurrency=4))
         else:

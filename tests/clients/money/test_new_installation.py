@@ -223,15 +223,16 @@ def test_lost_retry__leaves_a_transfer_that_is_shown_as_unpaid_and_can_be_paid(o
     assert unpaid["id"] == transfer
     bank.fate = lambda _reference: "ok"
     by_hand = ("transfer", "resolve", transfer, "--paid-elsewhere")
-    assert "do not pay it yet" in new.ctl(*by_hand, *WHO).check(NO).err
-    eventually(lambda: new.problems("transfer_refused"), 60, "it is reported, and not sent")
+    if way == "retry":
+        assert "repeat this command" in new.ctl("retry", transfer, *WHO).check(NO).err
+        eventually(lambda: new.problems("transfer_refused"), 60, "it is reported, and not sent")
     new.ctl(*(("retry", transfer) if way == "retry" else by_hand), *WHO).check(YES)
     eventually(lambda: not old.app.query("SELECT 1 FROM leasehold_transfer WHERE state <> 'sent'"), 60, "it is booked")
     assert ("closed" in bank.received(f"settlement/{job}/2026-06/")) == (way == "retry")
     new.audit()
 
 
-def test_transfer_ls__shows_what_was_paid_before_a_redo(old, install, bank):
+def test_books__show_what_was_paid_before_a_redo(old, install, bank):
     def release():
         assert payer.compute(job, "2026-06", {"seal": ["payee", "amount"]}) == "finished"
         if old.problems("doubted"):  # By default, MariaDB does not say which tables a redo has written.
@@ -251,15 +252,12 @@ def test_transfer_ls__shows_what_was_paid_before_a_redo(old, install, bank):
     old.app.query("UPDATE earning SET amount = '15' WHERE payee = 'ann'")
     old.app.query("DELETE FROM earning WHERE payee = 'bo'")
     release()
-    eventually(lambda: len(old.problems("transfer_differs")) == 2, 60, "both differences are listed")
+    eventually(lambda: old.app.keys() == [], 60, "a worker has seen the redo")
     old.ending.close()
 
     new = install().serve(old.app, NO)
-    listed = new.ctl("transfer", "ls", "settlement/send/2026-06", "-o", "json").check(YES).json
-    assert [(transfer["payee"], transfer["detail"]) for transfer in listed] == [
-        ("ann", "10 was sent, and 15 is due"),
-        ("bo", "20 was sent, and 0 is due"),
-    ]
+    listed = new.ctl("books", "differences", "settlement/send/2026-06", "-o", "json").check(YES).json
+    assert [(row["payee"], row["paid"], row["due"]) for row in listed] == [("ann", "10", "15"), ("bo", "20", "0")]
 
 
 def test_staging__takes_nothing_from_production(old, install, bank, request):

@@ -157,4 +157,4 @@ def test_transfers(month):
     run_each_choice(month, functools.partial(send, fate="unanswered"), "transfer_undecided")
     run_each_choice(month, functools.partial(give_back, receipt="another"), "transfer_undecided")
     run_each_choice(month, give_back, "transfer_returned")
-    run_each_choice(month, redo_with_another_amount, "transfer_differs")
+    run_each_choice(month, redo_with_another_amount, "late_change")

@@ -36,9 +36,9 @@ def test_merged_seller__is_paid_again_only_after_a_dismissal(month):
         (doubt,) = listed(month, "doubted", "redo_overpays")
     month.follow(doubt, "--doubts")
     assert month.release() == "finished"
-    month.await_counts(sent=1, differs=2)
+    month.await_counts(sent=2)
     assert month.received() == {"1": [70], "7": [5000], "9": [5000]}
-    assert month.problems("late_change") == []
+    assert (list(month.reported()), month.differences()) == (["differences"], {"1": "10", "7": "-5000"})
 
 
 def test_payment_by_hand_after_the_redo__holds_the_release(month):
@@ -53,7 +53,7 @@ def test_payment_by_hand_after_the_redo__holds_the_release(month):
     (doubt,) = listed(month, "blocked", "redo_in_doubt")
     month.follow(doubt, "--doubts")
     assert month.release() == "finished"
-    month.await_counts(sent=1, differs=1)
+    month.await_counts(sent=1)
     assert (month.received(), month.problems("blocked")) == ({"9": [5000]}, [])
 
 
@@ -127,9 +127,9 @@ def test_dismissal_of_a_difference__does_not_cover_that_of_a_later_redo(month):
     for amount in (80, 90):
         month.redo({"ann": amount})
         assert month.release() == "finished"
-        month.await_counts(differs=1)
-        (problem,) = month.problems("transfer_differs")
+        problem = month.reported()["differences"]
         if earlier:
             assert "nothing was dismissed" in month.ctl(*shlex.split(earlier)[1:]).check(NO).err
-        earlier = problem["choices"][0]["command"]
+        earlier = problem["choices"][-1]["command"]
         month.run_advice(earlier)
+        assert month.reported() == {}

@@ -8,6 +8,8 @@ import pytest
 from payers import payer_of
 from shops import Shop
 
+TABLES = ("due", "transfer", "return", "returned", "approval", "account", "entry", "statement")
+
 
 @pytest.fixture
 def login(app, place):
@@ -16,8 +18,8 @@ def login(app, place):
     app.query("CREATE TABLE IF NOT EXISTS contract (id int PRIMARY KEY, rate int)")
     place.ctl("guard", "add", "contract", "--type", "contract", "--columns", "rate", app_database=app.url)
     place.ctl("guard", "grant", name + "@%" * app.is_mysql, app_database=app.url)
-    for table in ("leasehold_due", "leasehold_transfer", "leasehold_return"):
-        app.query(f"DROP TABLE IF EXISTS {table}")
+    for table in TABLES:
+        app.query(f"DROP TABLE IF EXISTS leasehold_{table}")
     yield name
     app.query(f"DROP USER {name}" if app.is_mysql else f"DROP OWNED BY {name}; DROP ROLE {name}")
 
@@ -46,7 +48,7 @@ def test_login_without_privileges__is_told_all_that_it_needs(place, app, bank, l
 
     app.query(f"GRANT EXECUTE ON {rows} TO {login}" if app.is_mysql else f"GRANT lease_gate_user TO {login}")
     statements = re.findall("CREATE TABLE IF NOT EXISTS [^;]*", release())
-    assert len(statements) == 3
+    assert len(statements) == len(TABLES)
     for statement in [*statements, grant_rows]:
         app.query(statement)
     assert release() == "not_ready"

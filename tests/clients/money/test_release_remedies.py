@@ -64,10 +64,11 @@ def test_redo_after_the_release__needs_a_new_approval_and_pays_nobody_again(mont
     assert month.release(first, period) == "not_ready" and len(month.received()) == 3
     assert month.release(month.result()["seal"], period) == "finished"
     month.payer.work(month.kind, "no")
-    month.await_counts(sent=3, differs=2)
+    month.await_counts(sent=4)
     assert month.received() == {"same": [1], "more": [2], "gone": [3], "late": [40], "new": [6]}
-    for problem in month.problems("transfer_differs"):
-        month.follow(problem, "dismiss")
+    assert month.differences() == {"gone": "-3", "more": "18"}
+    (problem,) = month.problems("late_change")
+    month.follow(problem, "dismiss")
     eventually(lambda: month.state() == "finished")
 
 
@@ -169,11 +170,10 @@ def test_payment_by_hand__is_recorded_only_for_a_transfer_that_nobody_sends(mont
     month.bank.fate = lambda reference: reference.rpartition("/")[2]
     assert month.release() == "finished"
     eventually(lambda: len(month.ctl("transfer", "ls", f"{KIND}/{month.release_job}/2026-06", "-o", "json").json) == 3)
-    assert pay("cancelled")[0] == 1 and "is waiting to be sent" in pay("cancelled")[1]
     month.ctl("cancel", f"{month.kind}/{month.run}/cancelled", *WHO).check(0)
     assert pay("cancelled") == (
         0,
-        "leasectl: recorded 1 as paid elsewhere; the retry only books it, and no release sends it\n",
+        "leasectl: recorded 1 as paid elsewhere; a worker only books it, and no release sends it\n",
     )
     assert pay("cancelled")[0] == 1 and "is recorded as paid elsewhere already" in pay("cancelled")[1]
     assert "the transfer is paid" in month.ctl("cancel", f"{month.kind}/{month.run}/cancelled", *WHO).check(1).err

@@ -8,7 +8,7 @@ from sealed_months import WHO, sealed
 from waiting import eventually
 
 CURRENCY = {"seal": ["SUBSTR(payee, 4)", "amount"], "currency": "SUBSTR(payee, 1, 3)"}
-NEWER_COLUMNS = ("currency", "payment", "keyed_at", "verdict", "noticed")
+NEWER_COLUMNS = ("currency", "payment", "keyed_at", "verdict", "noticed", "seal", "sent_at", "account")
 
 
 def pay(month, payees, lookup="no"):
@@ -105,8 +105,10 @@ def test_disputed_payment_whose_amount_a_restore_has_lost__is_booked_with_the_am
     month.app.query("UPDATE leasehold_transfer SET amount = '0' WHERE run = %s", month.run)
     assert "--amount" in resolve(month, "kept", "--sent").check(NO).err
     resolve(month, "kept", "--sent", "--amount", "3").check(YES)
-    month.await_counts(differs=1)
-    assert unpaid(month)["kept"] == ("differs", "3 was sent, and 2 is due")
+    month.await_counts(sent=1)
+    assert month.differences() == {"kept": "-1"}
+    (payment,) = month.ctl("books", "payments", month.run, "-o", "json").json
+    assert (payment["reference"], payment["state"], payment["method"]) == (f"{month.run}/kept", "paid", "bank")
 
 
 def test_held_payees__brake_nobody_and_are_paid_when_they_are_cleared(month):
@@ -142,8 +144,8 @@ def test_currencies__are_sealed_and_never_added_up(month):
     assert row["amount"] == "500 JPY, 7000 KRW, 70 USD"
     month.redo({"KRWann": 7000, "USDann": 70, "USDbo": 5}, **CURRENCY)
     month.release()
-    month.await_counts(sent=2, differs=2)
-    assert unpaid(month)["bo/USD"] == ("differs", "500 JPY was sent, and 5 USD is due")
+    month.await_counts(sent=2, refused=1)
+    assert unpaid(month)["bo/USD"][1].endswith("500 JPY was sent") and month.differences() == {"bo/JPY": "-500"}
     assert month.received() == {"ann/KRW": [7000], "ann/USD": [70], "bo/JPY": [500]}
     assert month.bank.currencies[f"{month.run}/ann/USD"] == "USD"
 

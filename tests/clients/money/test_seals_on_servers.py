@@ -1,4 +1,4 @@
-"""Every row of rules/seals.txt and redos.txt on each server, in both clients. The kits stand in for the coordinator."""
+"""Every row of rules/seals.txt, redos.txt, books.txt and accounts.txt on each server, in both clients and their kits."""
 
 import importlib
 import re
@@ -13,7 +13,7 @@ from shops import shop_on
 
 sys.path.append(f"{ROOT}/clients/python/tests")
 payroll_on, seals = importlib.import_module("payroll").payroll_on, importlib.import_module("test_seals")
-redos = importlib.import_module("test_redos")
+redos, books = importlib.import_module("test_redos"), importlib.import_module("test_books")
 LACKS = {"postgresql": "lenient float", "mariadb": "filter", "mysql": "lenient filter"}
 IGNORING_CASE = "CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level1', deterministic = false)"
 # The results of the rows in which MariaDB differs most from the embedded databases of the clients' own suites: floats,
@@ -65,6 +65,21 @@ def test_redos_in_python(shop):
             for row in table:
                 with payroll_on(stack.database, shop.collation) as payroll:
                     check(payroll, row)
+
+
+def test_books_in_python(shop):
+    with stack_of(shop, "driver") as stack:
+        for check, table in ((books.test_books, books.rows("books", 5)), (books.test_account, books.rows("accounts", 3))):
+            for row in table:
+                with payroll_on(stack.database, shop.collation) as payroll:
+                    check(payroll, row)
+        with payroll_on(stack.database, shop.collation) as payroll:
+            books.test_account_with_two_currencies__covers_both_transfers(payroll)
+
+
+def test_books_in_java(shop):
+    environment = {"PAYROLL_DATABASE": shop.jdbc_url, "PAYROLL_PAYEE": f"varchar(40) {shop.collation}"}
+    assert run_java("BooksTest", environment=environment) > len(books.rows("books", 5))
 
 
 def test_redos_in_java(shop):

@@ -4,8 +4,8 @@ import datetime
 
 import pytest
 
-from application_site import WHO, operate, reference, sites_of, upgraded_application
-from leasectl import YES
+from application_site import WHO, operate, sites_of, upgraded_application
+from leasectl import NO, YES
 from money_site import await_counts, earn, received
 from waiting import eventually
 
@@ -121,18 +121,23 @@ def test_stopped_transfers__outlast_a_redo_until_a_retry(site):
     assert received(site, "stopped") == {"cancelled/KRW": [80], "dismissed/KRW": [80], "other/KRW": [5]}
 
 
-def test_booked_difference__is_listed_again_only_if_a_redo_changes_it(site):
-    await_counts(site, "booked", dropped=2)
+def test_booked_difference__is_paid_and_is_not_booked_again_unasked(site):
+    run = "settlement/royalties/booked"
+    await_counts(site, "booked", sent=2)
+    payments = site.ctl("books", "payments", run, "-o", "json").check(YES).json
+    assert [(row["state"], float(row["amount"]), row.get("approver")) for row in payments] == [("paid", 70, None)] * 2
     redo(site, site.new, "booked", won(kept=80, lowered=75))
-    await_counts(site, "booked", sent=1, differs=1)
-    (row,) = site.ctl("transfer", "ls", f"transfers/{reference('booked', 'lowered')}", "-o", "json").json
-    assert (row["state"], "-5.00" in row["detail"]) == ("differs", True)
+    differences = site.ctl("books", "differences", run, "-o", "json").check(YES).json
+    assert [row["difference"] for row in differences] == ["10", "5"]
+    assert "may have been dismissed" in site.ctl("books", "differences", run, "--book", *WHO).check(NO).err
     assert received(site, "booked") == {"kept/KRW": [70], "lowered/KRW": [70]}
 
 
 def test_currency_that_was_booked_instead_of_sent__is_not_sent_as_well(site):
     redo(site, site.new, "currencies", [("ann", 8, "USD"), *won(ann=90, bo=5)])
-    await_counts(site, "currencies", sent=1, differs=1, dropped=1)
+    await_counts(site, "currencies", sent=1, failed=1, dropped=1)
+    site.ctl("retry", "--kind", "transfers", *WHO).check(YES)
+    await_counts(site, "currencies", sent=2, dropped=1)
     assert received(site, "currencies") == {"ann/USD": [7], "bo/KRW": [5]}
 
 

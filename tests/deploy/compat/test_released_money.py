@@ -140,7 +140,7 @@ def test_wrong_period_that_was_sent__is_found_and_corrected_as_the_manual_says(s
     redo(site, "wrong-sent")
     site.new("approve wrong-sent")
     assert site.new("release wrong-sent") == "FINISHED"
-    await_counts(site, "wrong-sent", sent=2, differs=1)
+    await_counts(site, "wrong-sent", sent=3)
     assert (received(site, "wrong-sent"), affected()) == (DUE | first, [])
 
 

@@ -80,7 +80,6 @@ ALERTS = {
     "LeaseholdTransferReturned": (stopped("returned"), stopped("refused")),
     "LeaseholdTransferRefused": (stopped("refused"), stopped("undecided")),
     "LeaseholdTransferUndecided": (stopped("undecided"), stopped("refused")),
-    "LeaseholdTransferDiffers": (stopped("differs"), stopped("refused")),
     "LeaseholdNotAdopted": ({'lease_application_problem{subject="settlement/pay",problem="not_adopted"}': steady(1)},
                             {'lease_application_problem{subject="files",problem="no_forwarder"}': steady(1)}),
     "LeaseholdSetupDiffers": ({'lease_application_problem{subject="shop",problem="setup_differs"}': steady(1)},

@@ -54,7 +54,7 @@ public interface Messages {
     Message REDO_PAYS_CARRIED = new Message("redo_pays_carried", "its redo would send {0}, and {1} may have built on its earlier output. If that period has carried the amount forward, it leaves twice");
     Message REDO_PAYS_CORRECTED = new Message("redo_pays_corrected", "it was redone after an operator had answered a change of it with a correction. The redo includes that change, so it counts twice until the correction is reversed");
     Message PAID_BEFORE = new Message("paid_before", "{0} of its {1} payments equal those of {2}. If the job was renamed, close this period of its release with leasectl close --paid-elsewhere");
-    Message RELEASE_OUTDATED = new Message("release_outdated", "the input of {0} has changed since its seal: redo it, or book the differences and dismiss the change");
+    Message RELEASE_OUTDATED = new Message("release_outdated", "the input of {0} has changed since its seal: redo it, or book corrections and dismiss the change");
     Message RELEASE_UNCOMPARED = new Message("release_outdated", "{0} is approved, and waits until the job's next call has compared its input once more. To avoid that wait, call the job just before the release, in the same process");
     Message PAYOUTS_EDITED = new Message("payouts_edited", "nobody can approve {0}, because its rows in {1} have changed since they were sealed");
     Message REDO_IN_DOUBT = new Message("redo_in_doubt", "no money is released, because {0}");

@@ -1,6 +1,7 @@
-"""Adds the code of docs/jobs/corrections.md to a copy of an example, as a reader would."""
+"""Gives a copy of an example corrections of its own, from own_corrections.txt, or a minimum in Leasehold's books."""
 
 import datetime
+import pathlib
 import re
 import textwrap
 
@@ -11,7 +12,16 @@ JAVA_IMPORTS = "java.math java.time java.util org.springframework.data.domain or
 
 
 def block(name):
-    return snippet("corrections.md", name)
+    text = pathlib.Path(__file__).with_suffix(".txt").read_text(encoding="utf-8")
+    return text.partition(f"\n#### {name}\n")[2].partition("\n#### ")[0]
+
+
+def add_minimum(framework, source):
+    """As corrections.md says."""
+    if framework == "django":
+        rewrite(source / "shop/jobs.py", r"seal=leasehold[^\n]*", snippet("corrections.md", "django-minimum"))
+    else:
+        edit(source / "src/main/java/shop/Royalties.java", 'account = "', 'minimum = "1000", account = "')
 
 
 def rewrite(path, pattern, new):

@@ -1,0 +1,232 @@
+"""`leasectl books`, and the decisions that an operator records before a release, from the job to the bank."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from leasectl import NO, USAGE, YES
+from payers import KIND, leasehold, payer_of
+from sealed_months import WHO, sealed
+from waiting import eventually
+
+ACCOUNTS = "SELECT name AS payee, iban AS account FROM seller"
+ODD = "이영희 %s'$1{mark}"
+
+
+@pytest.fixture(scope="module")
+def payer(app, bank, place):
+    """The commands are the same for both clients, whose rows rules/books.txt and accounts.txt compare."""
+    with payer_of("driver", app.shop, bank, place, Path(place.folder)) as payer:
+        yield payer
+
+
+def books(month, command, *words, name=None):
+    return month.ctl("books", command, name or month.run, *words, "-o", "json")
+
+
+def payments(month, *columns):
+    rows = books(month, "payments").check(YES).json
+    return [tuple(row.get(name) for name in ("payee", "state", "amount", *columns)) for row in rows]
+
+
+def transfer(month, payee):
+    return f"{month.kind}/{month.run}/{payee}"
+
+
+def with_accounts(month, rows):
+    for number, payee in enumerate(rows):
+        month.app.query("INSERT INTO seller VALUES (%s, %s)", payee, f"110-234-500{number}")
+    return sealed(month, rows, account=ACCOUNTS)
+
+
+def approve(month, approver):
+    transactions = leasehold._job.transactions.Transactions(month.payer.database)
+    with transactions.begin() as opened:
+        leasehold.Books(month.job).record_approval(opened.connection, month.period, month.result()["seal"], approver)
+    transactions.close()
+
+
+def pay(month, lookup="no", **counts):
+    assert month.release() == "finished"
+    month.payer.work(month.kind, lookup)
+    month.await_counts(**counts)
+
+
+@pytest.mark.default_for("postgresql")
+def test_payments__outlast_a_redo_and_its_differences_are_booked_once(month):
+    first = with_accounts(month, {"ann": 70, "gone": 5, ODD: "80.50"})
+    approve(month, "first approver")
+    pay(month, sent=3)
+    paid = payments(month, "seal", "approver", "method", "account")
+    assert sorted(paid) == [
+        ("ann", "paid", "70", first, "first approver", "bank", "5000"),
+        ("gone", "paid", "5", first, "first approver", "bank", "5001"),
+        (ODD, "paid", "80.50", first, "first approver", "bank", "5002"),
+    ]
+
+    month.redo({"ann": 70, ODD: "90.25"}, account=ACCOUNTS)
+    assert "is not released" in books(month, "differences").check(NO).err
+    approve(month, "second approver")
+    assert month.release() == "finished"
+    month.await_counts(sent=2)
+    assert payments(month, "seal", "approver", "method", "account") == paid
+    assert month.differences() == {"gone": "-5", ODD: "9.75"}
+    for _ in range(2):
+        if report := month.reported().get("differences"):
+            month.follow(report, "--book")
+    assert (month.differences(), month.reported()) == ({}, {})
+
+    june, month.period = month.run, "2026-07"
+    sealed(month, {"ann": 1, ODD: "1.00"}, account=ACCOUNTS)
+    assert month.release() == "finished"
+    month.await_counts(sent=2)
+    statements = {row["payee"]: (row["corrections"], row["paid"], row["carried"]) for row in books(month, "statement").json}
+    assert statements == {"ann": ("0", "1", "0"), "gone": ("-5", "0", "-5"), ODD: ("9.75", "10.75", "0")}
+    history = books(month, "payments", "--payee", ODD, name=f"{KIND}/{month.release_job}").json
+    assert [(row["reference"], row["amount"]) for row in history] == [(f"{june}/{ODD}", "80.50"), (f"{month.run}/{ODD}", "10.75")]
+
+
+def test_view__has_a_returned_payment_and_the_next(month):
+    sealed(month, {"ann": 70})
+    pay(month, sent=1)
+    month.ctl("transfer", "resolve", transfer(month, "ann"), "--returned", *WHO).check(YES)
+    month.await_counts(returned=1)
+    assert payments(month, "method") == [("ann", "returned", "70", "bank")]
+    month.ctl("retry", transfer(month, "ann"), *WHO).check(YES)
+    month.await_counts(sent=1)
+    month.app.query(month.ctl("books", "payments", "--view").check(YES).out)
+    rows = month.app.query("SELECT reference, state, amount FROM leasehold_payment WHERE run = %s ORDER BY 1", month.run)
+    month.app.query("DROP VIEW leasehold_payment")
+    assert rows == [(f"{month.run}/ann", "returned", 70), (f"{month.run}/ann/payment-2", "paid", 70)]
+
+
+def test_dismissed_differences__are_not_booked_unasked(month):
+    sealed(month, {"ann": 70})
+    pay(month, sent=1)
+    month.redo({"ann": 80})
+    month.follow(month.reported()["differences"], "dismiss")
+    assert month.reported() == {}
+    assert "pays them twice" in books(month, "differences", "--book", *WHO).check(NO).err
+    books(month, "differences", "--book", "--again", *WHO).check(YES)
+    assert (month.differences(), month.reported()) == ({}, {})
+
+
+def test_correction__is_booked_once_and_a_debt_is_carried(month):
+    def correct(payee, amount, *more, key="t-1"):
+        options = ["--payee", payee, "--amount", amount, "--key", key, "--actor", "ann", "--reason", "two\nlines'"]
+        return books(month, "correct", *options, *more, name=f"{KIND}/{month.job}")
+
+    with_accounts(month, {"ann": 70, "bo": 70})
+    pay(month, sent=2)
+    correct("ann", "-100.00").check(YES)
+    assert "booked already" in correct("ann", "-100").check(YES).err
+    assert "correction of -100 with that key" in correct("ann", "-10").check(NO).err
+    assert "no payee 'Ann'" in correct("Ann", "1").check(NO).err
+    assert "has not finished" in correct("bo", "1", "--corrects", "2026-07").check(NO).err
+    correct("bo", "1,000").check(USAGE)
+    books(month, "correct", "--payee", "ann", name=f"{KIND}/typo").check(NO)
+    (entry,) = books(month, "entries", "--open", name=f"{KIND}/{month.job}").json
+    assert (entry["amount"], entry["author"], entry["reason"]) == ("-100", "ann", "two\nlines'")
+
+    month.period = "2026-07"
+    sealed(month, {"ann": 70, "bo": 70}, account=ACCOUNTS)
+    assert month.release() == "finished"
+    month.await_counts(sent=1)
+    assert month.received() == {"bo": [70]}
+    assert books(month, "statement", "--payee", "ann").json[0]["carried"] == "-30"
+
+
+@pytest.mark.default_for("postgresql")
+def test_changed_account__waits_for_its_own_verdict(month):
+    with_accounts(month, {"ann": 1, "bo": 2, "cy": 3})
+    approve(month, "ann")
+    month.app.query("UPDATE seller SET iban = 'stranger' WHERE name <> 'cy'")
+    pay(month, sent=1, refused=2)
+    month.ctl("retry", "--kind", month.kind, *WHO).check(YES)
+    month.await_counts(sent=1, refused=2)
+    (problem,) = month.problems("transfer_refused", "/ann")
+    assert (problem["code"], month.received()) == ("account_changed", {"cy": [3]})
+    month.follow(problem, "--new-account")
+    month.app.query("UPDATE seller SET iban = '110-234-5001' WHERE name = 'bo'")
+    month.follow(month.problems("transfer_refused", "/bo")[0], "retry")
+    month.await_counts(sent=3)
+    assert [row[-1] for row in payments(month, "account")] == ["nger", "5001", "5002"]
+    month.ctl("transfer", "resolve", transfer(month, "cy"), "--new-account", *WHO).check(NO)
+
+
+@pytest.mark.default_for("postgresql")
+def test_payment_by_hand_and_stop__count_before_the_release(month):
+    def by_hand(name, *amount):
+        return month.ctl("transfer", "resolve", name, "--paid-elsewhere", *amount, *WHO)
+
+    with_accounts(month, {"hand": 70, "part": 70, "fraud": 70, "ok": 70})
+    month.release(seal="another")
+    month.payer.work(month.kind, "no")
+    by_hand(transfer(month, "hand")).check(USAGE)
+    assert "no payee 'hnad'" in by_hand(transfer(month, "hnad"), "--amount", "70").check(NO).err
+    assert "no period 2026-6" in by_hand(transfer(month, "hand").replace("-06/", "-6/"), "--amount", "70").check(NO).err
+    by_hand(transfer(month, "hand"), "--amount", "70").check(YES)
+    by_hand(transfer(month, "hand"), "--amount", "70").check(NO)
+    by_hand(transfer(month, "part"), "--amount", "50").check(YES)
+    month.ctl("cancel", transfer(month, "fraud"), *WHO).check(YES)
+    month.ctl("cancel", transfer(month, "hand"), *WHO).check(NO)
+    eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60, "a worker has seen all three")
+
+    assert month.release() == "finished"
+    month.await_counts(sent=3, dropped=1)
+    assert payments(month, "method") == [("hand", "paid", "70", "hand"), ("ok", "paid", "70", "bank"), ("part", "paid", "50", "hand")]
+    assert (month.received(), month.differences(), list(month.reported())) == ({"ok": [70]}, {"part": "20"}, ["differences"])
+    month.ctl("retry", transfer(month, "fraud"), *WHO).check(YES)
+    month.await_counts(sent=4)
+
+
+def test_payment_by_hand__needs_no_cancel_and_a_stop_needs_no_item(month):
+    sealed(month, {"hand": 1, "fraud": 2, "ok": 3})
+    month.ctl("pause", month.kind, *WHO).check(YES)
+    assert month.release() == "finished"
+    month.ctl("transfer", "resolve", transfer(month, "hand"), "--paid-elsewhere", *WHO).check(YES)
+    month.ctl("cancel", transfer(month, "fraud"), *WHO).check(YES)
+    month.ctl("resume", month.kind, *WHO).check(YES)
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=2, dropped=1)
+    assert month.received() == {"ok": [3]}
+
+
+def test_payment_by_hand__succeeds_while_the_item_is_open(month):
+    sealed(month, {"ann": 1})
+    assert month.release() == "finished"
+    eventually(lambda: month.place.database.query("SELECT 1 FROM lease.transfers WHERE kind = %s", [month.kind]))
+    month.ctl("transfer", "resolve", transfer(month, "ann"), "--paid-elsewhere", *WHO).check(YES)
+    copy = "SELECT state, is_paid_elsewhere FROM lease.transfer_payment WHERE kind = %s"
+    assert month.place.database.query(copy, [month.kind]) == [("confirmed", True)]
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=1)
+    assert month.received() == {}
+
+
+@pytest.mark.default_for("postgresql")
+def test_batch_file__needs_the_approval_and_lists_each_payee_once(month):
+    def lines(done):
+        return [(row["payee"], row["amount"], row["account"]) for row in json.loads(done.check(YES).out)]
+
+    with_accounts(month, {"ann": 1, "bo": 2, "cy.held": 3, "di": 4})
+    month.release(seal="another")
+    assert "is not released" in books(month, "export").check(NO).err
+    pay(month, "file", sent=3, held=1)
+    assert {state for _, state, _ in payments(month)} == {"unexported"}
+    month.app.query("UPDATE seller SET iban = 'stranger' WHERE name = 'di'")
+    month.ctl("books", "export", month.run).check(USAGE)
+
+    first = books(month, "export")
+    assert lines(first) == [("ann", "1", "110-234-5000"), ("bo", "2", "110-234-5001")]
+    assert "1 further payees" in first.err and "approval: di." in first.err
+    books(month, "export").check(NO)
+    name = payments(month, "receipt")[0][-1]
+    assert name in first.err and lines(books(month, "export", "--file", name)) == lines(first)
+
+    month.redo({"ann": 10, "bo": 2, "cy.held": 3, "di": 40}, account=ACCOUNTS)
+    assert month.release() == "finished"
+    assert lines(books(month, "export", "--new-account", "di", *WHO)) == [("di", "40", "stranger")]
+    assert payments(month, "method") == [("ann", "paid", "1", "file"), ("bo", "paid", "2", "file"), ("di", "paid", "40", "file")]
+    assert (month.differences(), month.received()) == ({"ann": "9"}, {})
