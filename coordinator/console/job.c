@@ -183,9 +183,9 @@ static void append_counts(const struct report_rows *counts, struct buf *page) {
     static const struct {
         const char *name;
         bool needs_operator;
-    } shown[] = {{"amount", false},   {"sent", false},   {"waiting", false}, {"held", false},
-                 {"withheld", false}, {"refused", true}, {"returned", true}, {"undecided", true},
-                 {"failed", true},  {"dropped", false}, {"purged", false}};
+    } shown[] = {{"amount", false},   {"sent", false},    {"waiting", false}, {"held", false},
+                 {"withheld", false}, {"refused", true},  {"returned", true}, {"undecided", true},
+                 {"failed", true},    {"dropped", false}, {"purged", false}};
     const struct report *report = counts->report;
     const char *values[OUTPUT_COLUMNS_MAX];
     bool only_period[OUTPUT_COLUMNS_MAX] = {false};

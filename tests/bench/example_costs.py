@@ -18,6 +18,7 @@ import release
 from example_approver import Approver
 from example_shops import SERVERS, OnMysql, add_sellers, copied_shop
 from job_costs import PROGRAMS, Pass, compare, worst
+from own_corrections import add_minimum
 from rounds import cpu_s, in_turn, ratio_of
 
 SALES_OF_A_SELLER = 50
@@ -45,9 +46,11 @@ def add_java_program(source):
 
 
 @contextlib.contextmanager
-def shop_without_sales(bench, framework, server, sellers, tree=release.ROOT):
+def shop_without_sales(bench, framework, server, sellers, tree=release.ROOT, has_minimum=False):
     with contextlib.closing(bench.place()) as place, copied_shop(place, framework, SERVERS[server], tree) as shop:
         place.coordinator().start()
+        if has_minimum:
+            add_minimum(framework, shop.source)
         if framework == "spring":
             add_java_program(shop.source)
         else:
@@ -101,6 +104,8 @@ def settle_anew(shop, ask, verb):
     admin = shop.database.admin
     admin.query("TRUNCATE payout")
     admin.query("DELETE FROM leasehold_job")
+    for table in ("leasehold_account", "leasehold_statement"):
+        admin.query(f"DELETE FROM {table} WHERE run = 'settlement/royalties/{shop.month}'")
     shop.place.database.query("DELETE FROM lease.lease WHERE kind = 'settlement'")
     measured = ask(verb)
     assert admin.value("SELECT count(*) FROM payout") == admin.value("SELECT count(*) FROM seller")
@@ -130,6 +135,58 @@ def jobs_of(bench, tree, row):
         bench.tell(f"  {label}: {cases[server][label][1]}")
     for server, found in cases.items():
         yield worst(f"{row}_{server}_vs_none", found)
+
+
+def add_entries(shop, period, every):
+    """Each seller whose id is a multiple of `every` gets a correction. An open one has no period."""
+    job, rest = (
+        "'settlement/royalties'",
+        f"'correction', '-100', '', '{period}', 'a fee', 'ann', '2026-07-01T00:00:00Z'",
+    )
+    rows = f"SELECT {job}, CONCAT(id, ''), 'fee {period}', {rest} FROM seller WHERE MOD(id, {every}) = 0"
+    shop.database.admin.query(f"INSERT INTO leasehold_entry {rows}")
+
+
+def add_years(shop, years):
+    """Gives the books the rows of earlier months, each with entries for a tenth of the sellers."""
+    admin = shop.database.admin
+    for year, month in itertools.product(years, range(1, 13)):
+        period = f"{year}-{month:02}"
+        add_entries(shop, period, 10)
+        rows = f"SELECT 'settlement/royalties/{period}', CONCAT(id, ''), '0', '0', '700', '700', '0' FROM seller"
+        admin.query(f"INSERT INTO leasehold_statement {rows}")
+    tables = "leasehold_entry, leasehold_statement"
+    admin.query(f"ANALYZE TABLE {tables}" if isinstance(shop.database, OnMysql) else f"VACUUM ANALYZE {tables}")
+
+
+def books(bench):
+    """The seal has a minimum in each pass."""
+
+    def settle(has_entries):
+        shop.database.admin.query(
+            f"DELETE FROM leasehold_entry WHERE job = 'settlement/royalties' AND period = '{shop.month}'"
+        )
+        if has_entries:
+            add_entries(shop, "", 10)
+        return settle_anew(shop, ask, "settle")
+
+    with_entries, aged = {}, {}
+    for label, framework, server in cases_of(bench):
+        with shop_without_sales(bench, framework, server, sellers_of(bench), has_minimum=True) as shop:
+            ask = start_program(shop)
+            add_sales(shop, SALES_OF_A_SELLER)
+            add_years(shop, [2001])
+            settle(has_entries=True)
+            passes = {True: [], False: []}
+            for number in range(bench.sizes.rounds):
+                for has_entries in in_turn(passes, number):
+                    passes[has_entries].append(settle(has_entries))
+            add_years(shop, range(2002, 2006))
+            later = [settle(has_entries=True) for _ in range(bench.sizes.rounds)]
+        with_entries[label], aged[label] = compare(passes[True], passes[False]), compare(later, passes[True])
+        bench.tell(f"  {label}: {with_entries[label][1]}; after five years {aged[label][1]}")
+    yield worst("example_entries_vs_none", with_entries)
+    yield worst("example_books_5_years_vs_1", aged)
 
 
 def memory(bench):
@@ -251,6 +308,7 @@ PARTS = {
     "example": lambda bench: jobs_of(bench, release.ROOT, "example"),
     "example-watch": lambda bench: jobs_of(bench, release.source(release.VERSIONS["0.7.0"]), "watch"),
     "example-transfers": transfers,
+    "example-books": books,
     "example-memory": memory,
     "example-page": approval_page,
 }

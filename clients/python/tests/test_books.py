@@ -106,8 +106,12 @@ class Months:
         return totals
 
     def reports(self):
-        changed = {name: text for (_, name), (code, text) in self.payroll.kit._coordinator.reports.items() if code == "changed"}
-        return [f"{name[-2:]} {Reason.parse(line).code}" for name in sorted(changed) for line in changed[name].splitlines()]
+        changed = {
+            name: text for (_, name), (code, text) in self.payroll.kit._coordinator.reports.items() if code == "changed"
+        }
+        return [
+            f"{name[-2:]} {Reason.parse(line).code}" for name in sorted(changed) for line in changed[name].splitlines()
+        ]
 
 
 @pytest.mark.parametrize("row", rows("books", 5), ids=lambda row: " | ".join(row[:2]))

@@ -253,7 +253,9 @@ def test_payee_who_was_paid_in_another_currency__is_not_paid_even_after_a_restor
     released.release()
     released.send()
     of_dollars = "SELECT state, detail FROM leasehold_test_transfer WHERE payee = 'ann/USD'"
-    assert released.query(of_dollars) == [["refused", "not sent, because a redo may have moved paid money into it: 70 was sent"]]
+    assert released.query(of_dollars) == [
+        ["refused", "not sent, because a redo may have moved paid money into it: 70 was sent"]
+    ]
     released.query("UPDATE leasehold_test_transfer SET state = 'begun' WHERE payee = 'ann/USD'")
     released.kit.retry("transfers", f"{REFERENCE}/USD")
     for _ in range(2):

@@ -94,7 +94,9 @@ def test_transfer(payroll, row):
     after = transfer_rules.describe(stored, amount, answer)
     ending = " ".join(filter(None, [lease.state.replace("ready", "later"), lease._code]))
     if ending == "finished" and after.startswith("sent other"):
-        ending += " differs" * len(payroll.query("SELECT 1 FROM leasehold_test_job WHERE run LIKE %s", "%~differences%"))
+        ending += " differs" * len(
+            payroll.query("SELECT 1 FROM leasehold_test_job WHERE run LIKE %s", "%~differences%")
+        )
     assert [" ".join(calls) or "-", after, ending] == row[4:]
 
 

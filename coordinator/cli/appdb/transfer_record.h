@@ -100,7 +100,8 @@ bool transfer_record_write_rows(struct app_db *db, struct buf *rows, struct erro
 bool transfer_record_doubt_all(struct app_db *db, int64_t since_us, struct error *error) MUST_USE;
 /* Leaves to an operator each transfer that an operator of the earlier installation may have stopped. */
 bool transfer_record_keep_stops(struct app_db *db, struct error *error) MUST_USE;
-/* Puts the transfers that wait for a batch file into the file `restored`, because a lost export may have listed them. */
+/* Puts the transfers that wait for a batch file into the file `restored`, because a lost export may have listed them.
+ */
 bool transfer_record_doubt_unexported(struct app_db *db, bool *ret_has_any, struct error *error) MUST_USE;
 
 #endif

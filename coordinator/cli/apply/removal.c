@@ -258,7 +258,8 @@ static bool check_database(struct removal *removal) {
     const struct plan *plan = removal->plan;
     for (const struct step *step = plan->steps; step < plan->steps + plan->count; step++)
         refuse(removal, "the database also serves what the file lacks", step->subject, SHARED);
-    return check_records(removal) && check_books(removal) && check_payments(removal) && check_outbox(removal) && check_guards(removal) &&
+    return check_records(removal) && check_books(removal) && check_payments(removal) && check_outbox(removal) &&
+           check_guards(removal) &&
            check(removal, "your own SQL calls Leasehold", "take that call out, or the writes that reach it will fail",
                  select_of(removal->is_mysql ? "apply/removal_callers_mysql" : "apply/removal_callers")) &&
            (removal->is_mysql || check(removal, "a coordinator or a second application is in this database",

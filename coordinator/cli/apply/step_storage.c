@@ -101,7 +101,8 @@ static const struct added_columns {
 enum { ADDED_GROUPS = sizeof added_columns / sizeof *added_columns };
 
 static void append_column_query(const struct plan *plan, const char *column, struct buf *sql) {
-    const char *query = cli_query(plan->dialect == APP_MYSQL ? "apply/transfer_columns_mysql" : "apply/transfer_columns");
+    const char *query =
+        cli_query(plan->dialect == APP_MYSQL ? "apply/transfer_columns_mysql" : "apply/transfer_columns");
     query = strstr(query, "SELECT");
     buf_appendf(sql, "%.*s'%s'", (int)strcspn(query, "$"), query, column);
 }

@@ -3,7 +3,6 @@
 
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/cli_query.h"
-#include "coordinator/cli/outbox/outbox_db.h"
 
 #include <string.h>
 
@@ -147,13 +146,15 @@ bool books_read_released(struct books *books, struct document **ret_plan, struct
 }
 
 bool books_require_live_outbox(struct app_db *db, const char *kind, struct error *error) {
-    const char *no_keys = app_db_dialect(db) == APP_MYSQL ? "[]" : "{}";
-    if (outbox_db_call(db, "lock_sent", (const char *const[]){kind, no_keys, NULL}, NULL, error))
+    const char *sql = app_db_dialect(db) == APP_MYSQL ? "CALL leasehold_lock_sent($1, '[]')"
+                                                      : "SELECT lease_outbox.lock_sent($1, '{}')";
+    if (app_db_query(db, sql, &kind, 1, NULL, error))
         return true;
     if (strcmp(error->code, "55000") != 0)
         return false;
-    return error_set(error, ERROR_REJECT, "books",
-                     "this database is a copy, or was restored, so it may lack payments: follow 'leasectl stuck' first");
+    return error_set(
+        error, ERROR_REJECT, "books",
+        "this database is a copy, or was restored, so it may lack payments: follow 'leasectl stuck' first");
 }
 
 static bool is_usable_payee(const char *key) {
@@ -168,9 +169,9 @@ static bool is_usable_payee(const char *key) {
 static bool require_account(const struct books *books, const char *payee, struct error *error) {
     struct buf statement = BUF_INIT, found = BUF_INIT;
     books_append_statement(books->db, cli_query("books/payee"), &payee, 1, books->plan, &statement);
-    bool is_ok =
-        app_job_query(books->db, buf_text(&statement), NULL, 0, &(struct app_reader){keep_first_value, &found}, error) ||
-        strncmp(error->code, "22", 2) == 0;
+    bool is_ok = app_job_query(books->db, buf_text(&statement), NULL, 0, &(struct app_reader){keep_first_value, &found},
+                               error) ||
+                 strncmp(error->code, "22", 2) == 0;
     if (is_ok && strcmp(buf_text(&found), payee) != 0)
         is_ok = error_set(error, ERROR_REJECT, "books", "the accounts of %s have no payee '%s'", buf_text(&books->job),
                           payee);
@@ -183,10 +184,11 @@ bool books_check_payee(const struct books *books, const char *key, struct buf *c
     const char *slash = document_text(books->plan, "sealing.currency") != NULL ? strrchr(key, '/') : key + strlen(key);
     if (!is_usable_payee(key))
         return error_set(error, ERROR_REJECT, "usage",
-                         "a payee has 1 to %d bytes, no control character, and no space at either end", PAYEE_BYTES_MAX);
+                         "a payee has 1 to %d bytes, no control character, and no space at either end",
+                         PAYEE_BYTES_MAX);
     if (slash == NULL)
-        return error_set(error, ERROR_REJECT, "books", "the seal of %s names a currency, so write the payee like %s/USD",
-                         buf_text(&books->job), key);
+        return error_set(error, ERROR_REJECT, "books",
+                         "the seal of %s names a currency, so write the payee like %s/USD", buf_text(&books->job), key);
     buf_append_text(currency, *slash == '/' ? slash + 1 : "");
     if (document_text(books->plan, "accounts") == NULL)
         return true;

@@ -15,8 +15,8 @@ struct books {
     struct document *plan; /* of that finished period; empty if there is none */
 };
 
-/* `name` is KIND/JOB or KIND/JOB/PERIOD. A release stands for the job whose periods it sends. An unknown job is an error
- * with the code `books`. Release the books in either case. */
+/* `name` is KIND/JOB or KIND/JOB/PERIOD. A release stands for the job whose periods it sends. An unknown job is an
+ * error with the code `books`. Release the books in either case. */
 bool books_find(struct app_db *db, const char *name, struct books *books, struct error *error) MUST_USE;
 void books_release(struct books *books);
 

@@ -32,7 +32,8 @@ static bool read_correction(const struct arguments *arguments, struct correction
     if (correction->payee == NULL || amount == NULL || correction->key == NULL)
         return error_set(error, ERROR_REJECT, "usage", "give --payee, --amount and --key");
     if (!transfer_record_is_amount(amount))
-        return error_set(error, ERROR_REJECT, "usage", "--amount is a number such as 1200.50 or -300, not '%s'", amount);
+        return error_set(error, ERROR_REJECT, "usage", "--amount is a number such as 1200.50 or -300, not '%s'",
+                         amount);
     if (*correction->key == '\0' || *correction->key == '~' || strlen(correction->key) > KEY_MAX)
         return error_set(error, ERROR_REJECT, "usage", "--key has 1 to %d bytes, and does not begin with ~", KEY_MAX);
     append_amount(amount, &correction->amount);
@@ -109,13 +110,15 @@ const struct cli_command command_books_correct = {
     .name = "books correct",
     .usage = "KIND/JOB --payee PAYEE --amount NUMBER --key TEXT --actor NAME --reason TEXT",
     .summary = "add an amount to a payee's next period, or deduct it",
-    .help = "The amount is in the seal's units, so it is net of a tax that the seal deducts. If the payee then owes you\n"
-            "money, the debt is carried. A repetition with the same payee and key books nothing.\n"
-            "\n"
-            "Give --corrects if a redo of that period would compute this amount itself, as after a late sale. The redo\n"
-            "then leaves the amount out. Needs the application's database.\n",
-    .examples = "$ leasectl books correct settlement/royalties --payee 17 --amount -300 --key t-42 --actor ann --reason fee\n"
-                "  deducts 300 from the next period of the payee 17\n",
+    .help =
+        "The amount is in the seal's units, so it is net of a tax that the seal deducts. If the payee then owes you\n"
+        "money, the debt is carried. A repetition with the same payee and key books nothing.\n"
+        "\n"
+        "Give --corrects if a redo of that period would compute this amount itself, as after a late sale. The redo\n"
+        "then leaves the amount out. Needs the application's database.\n",
+    .examples =
+        "$ leasectl books correct settlement/royalties --payee 17 --amount -300 --key t-42 --actor ann --reason fee\n"
+        "  deducts 300 from the next period of the payee 17\n",
     .options = (const struct argument_option[]){{"payee", 0, "PAYEE", "the payee; with a currency, like 17/USD"},
                                                 {"amount", 0, "NUMBER", "negative if the payee has got too much"},
                                                 {"key", 0, "TEXT", "your own id of the correction, such as a ticket's"},

@@ -39,8 +39,9 @@ static bool print(struct cli *cli, struct books *books, const char *const *param
     *ret_count = output_end(&output);
     fflush(cli->out);
     if (unknown.size > 0)
-        cli_note(cli, "%s transfers are on their way or undecided, and are left out; 'leasectl stuck' reports the "
-                      "period again if one of them turns out to differ",
+        cli_note(cli,
+                 "%s transfers are on their way or undecided, and are left out; 'leasectl stuck' reports the "
+                 "period again if one of them turns out to differ",
                  unknown.data);
     buf_release(&statement);
     buf_release(&unknown);
@@ -71,8 +72,8 @@ static bool book(struct books *books, const char *const *parameters, struct erro
 static enum cli_exit compare(struct cli *cli, struct books *books) {
     const struct arguments *arguments = &cli->arguments;
     char now[TRANSFER_TIME_SIZE];
-    const char *parameters[PARAMETERS] = {buf_text(&books->run), buf_text(&books->job), buf_text(&books->period),
-                                          [TIME] = transfer_record_format_now(now)};
+    const char *parameters[PARAMETERS] = {buf_text(&books->run), buf_text(&books->job),
+                                          buf_text(&books->period), [TIME] = transfer_record_format_now(now)};
     bool wants_booking = arguments_has(arguments, "book");
     struct document *plan = NULL;
     struct error error;
@@ -104,11 +105,12 @@ const struct cli_command command_books_differences = {
     .name = "books differences",
     .usage = "KIND/JOB/PERIOD [--book --actor NAME --reason TEXT]",
     .summary = "show where a period has paid other amounts than are due, and book that",
-    .help = "A difference is what is due now, less what was paid and what is booked. It comes from a redo, or from a\n"
-            "payment by hand. --book adds each one to the payee's next period, and can be repeated. A transfer that is\n"
-            "unpaid or stopped has no difference, so booking does not pay it.\n"
-            "\n"
-            "Exit code 1: the period's present seal is not released. Needs the application's database.\n",
+    .help =
+        "A difference is what is due now, less what was paid and what is booked. It comes from a redo, or from a\n"
+        "payment by hand. --book adds each one to the payee's next period, and can be repeated. A transfer that is\n"
+        "unpaid or stopped has no difference, so booking does not pay it.\n"
+        "\n"
+        "Exit code 1: the period's present seal is not released. Needs the application's database.\n",
     .examples = "$ leasectl books differences settlement/royalties/2026-06 --book --actor ann --reason 'wrong rate'\n"
                 "  lets the next period make up for the redo of June\n",
     .options = (const struct argument_option[]){{"book", 0, NULL, "add each difference to the payee's next period"},

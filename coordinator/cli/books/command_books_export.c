@@ -1,6 +1,7 @@
 /* leasectl books export: lists a released period's transfers for a batch file, and records that it has.
  *
- * A transfer gets here only through the release and a Sender, which have checked the approval, the holds and the stops. */
+ * A transfer gets here only through the release and a Sender, which have checked the approval, the holds and the stops.
+ */
 #include "common/clock.h"
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/appdb/transfer_record.h"
@@ -117,7 +118,8 @@ static bool print(struct export *export, const char *file, size_t *ret_count) {
     *ret_count = output_end(&output);
     buf_release(&sql);
     buf_release(&statement);
-    return is_ok && (fflush(cli->out) == 0 || error_set(&export->error, ERROR_REJECT, "books", "cannot write the list"));
+    return is_ok &&
+           (fflush(cli->out) == 0 || error_set(&export->error, ERROR_REJECT, "books", "cannot write the list"));
 }
 
 static bool note_rest(struct export *export) {
@@ -190,18 +192,20 @@ const struct cli_command command_books_export = {
     .name = "books export",
     .usage = "KIND/JOB/PERIOD -o tsv|json [--file NAME]",
     .summary = "list a released period's transfers for a batch file, each of them once",
-    .help = "It lists the transfers that a Sender for batch files has passed, and records them as paid. So it needs the\n"
-            "approval and the release, and a second export lists only those that were held or have been retried since.\n"
-            "If the seal declares accounts, each line has one, and an account that has changed is left out.\n"
-            "\n"
-            "Exit code 1: the period is not released, or nothing is left to list. Needs the application's database.\n",
+    .help =
+        "It lists the transfers that a Sender for batch files has passed, and records them as paid. So it needs the\n"
+        "approval and the release, and a second export lists only those that were held or have been retried since.\n"
+        "If the seal declares accounts, each line has one, and an account that has changed is left out.\n"
+        "\n"
+        "Exit code 1: the period is not released, or nothing is left to list. Needs the application's database.\n",
     .examples = "$ leasectl books export settlement/royalties/2026-06 -o tsv\n  prints June's file for the bank\n",
     .options =
-        (const struct argument_option[]){{"file", 0, "NAME", "print an earlier file again, and record nothing"},
-                                         {"new-account", 0, "PAYEE", "this payee has confirmed the changed account"},
-                                         {"actor", 0, "NAME", "the operator's name; required with --new-account"},
-                                         {"reason", 0, "TEXT", "recorded with the payment; required with --new-account"},
-                                         {0}},
+        (const struct argument_option[]){
+            {"file", 0, "NAME", "print an earlier file again, and record nothing"},
+            {"new-account", 0, "PAYEE", "this payee has confirmed the changed account"},
+            {"actor", 0, "NAME", "the operator's name; required with --new-account"},
+            {"reason", 0, "TEXT", "recorded with the payment; required with --new-account"},
+            {0}},
     .words_least = 1,
     .words_most = 1,
     .run = run,

@@ -52,7 +52,8 @@ static bool print_all_periods(struct books *books, const char *payee, struct out
         is_ok = books_read_text(books->db, "books/next_run", (const char *const[]){buf_text(&run)}, 1, &next, error);
         buf_reset(&run);
         buf_append_text(&run, buf_text(&next));
-        bool is_own = strncmp(buf_text(&run), books->job.data, books->job.size) == 0 && run.data[books->job.size] == '/';
+        bool is_own =
+            strncmp(buf_text(&run), books->job.data, books->job.size) == 0 && run.data[books->job.size] == '/';
         if (is_ok && is_own)
             is_ok = print_period(books, buf_text(&run), payee, output, error);
     } while (is_ok && run.size > 0);
@@ -99,15 +100,16 @@ const struct cli_command command_books_payments = {
     .name = "books payments",
     .usage = "KIND/JOB[/PERIOD] [--payee PAYEE] | --view",
     .summary = "list what a job has paid, with each payment's approver, time and receipt",
-    .help = "No redo, dismissal or purge changes a payment. A fact that was never recorded, or that a restore has lost,\n"
-            "is left empty. The list has no limit, and -o tsv or -o json has all columns.\n"
-            "\n"
-            "  paid        the bank has accepted it, a batch file has listed it, or you have paid it by hand\n"
-            "  returned    it was paid, and has come back\n"
-            "  unknown     it is on its way, undecided or disputed\n"
-            "  unexported  it waits for 'leasectl books export'\n"
-            "\n"
-            "Needs the application's database.\n",
+    .help =
+        "No redo, dismissal or purge changes a payment. A fact that was never recorded, or that a restore has lost,\n"
+        "is left empty. The list has no limit, and -o tsv or -o json has all columns.\n"
+        "\n"
+        "  paid        the bank has accepted it, a batch file has listed it, or you have paid it by hand\n"
+        "  returned    it was paid, and has come back\n"
+        "  unknown     it is on its way, undecided or disputed\n"
+        "  unexported  it waits for 'leasectl books export'\n"
+        "\n"
+        "Needs the application's database.\n",
     .examples = "$ leasectl books payments settlement/royalties/2026-06 -o tsv\n  exports June for an auditor\n"
                 "$ leasectl books payments settlement/royalties --payee 17\n  shows all that the payee 17 has got\n",
     .options = (const struct argument_option[]){{"payee", 0, "PAYEE", "only this payee; with a currency, like 17/USD"},

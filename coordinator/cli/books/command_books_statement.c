@@ -14,14 +14,10 @@ static const struct output_column statement_columns[] = {
 };
 
 static const struct output_column entry_columns[] = {
-    {"payee", "PAYEE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"amount", "AMOUNT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"type", "TYPE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"period", "PERIOD", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"origin", "ORIGIN", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"key", "KEY", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"booked_at", "BOOKED AT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"author", "AUTHOR", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"payee", "PAYEE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},         {"amount", "AMOUNT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"type", "TYPE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},           {"period", "PERIOD", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"origin", "ORIGIN", OUTPUT_TEXT, OUTPUT_EVERYWHERE},       {"key", "KEY", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"booked_at", "BOOKED AT", OUTPUT_TEXT, OUTPUT_EVERYWHERE}, {"author", "AUTHOR", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"reason", "REASON", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
 };
 
@@ -99,9 +95,8 @@ const struct cli_command command_books_entries = {
             "\n"
             "Needs the application's database.\n",
     .examples = "$ leasectl books entries settlement/royalties --open\n  shows what the next period will take\n",
-    .options = (const struct argument_option[]){PAYEE_OPTION,
-                                                {"open", 0, NULL, "only those that no period has taken"},
-                                                {0}},
+    .options =
+        (const struct argument_option[]){PAYEE_OPTION, {"open", 0, NULL, "only those that no period has taken"}, {0}},
     .words_least = 1,
     .words_most = 1,
     .run = run_entries,

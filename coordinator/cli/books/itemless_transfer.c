@@ -33,7 +33,7 @@ static bool check_period(struct books *books, const char *period, struct error *
 }
 
 bool itemless_transfer_check(struct cli *cli, struct app_db *db, const char *reference, struct buf *currency,
-                               struct error *error) {
+                             struct error *error) {
     struct books books = {0};
     struct buf period = BUF_INIT;
     bool is_ok = books_find(db, reference, &books, error);
@@ -45,7 +45,8 @@ bool itemless_transfer_check(struct cli *cli, struct app_db *db, const char *ref
         const char *key = books.period.data + period.size + 1;
         is_ok = check_period(&books, buf_text(&period), error) && books_check_payee(&books, key, currency, error);
         if (is_ok && document_text(books.plan, "accounts") == NULL)
-            cli_note(cli, "the period is not released, so nothing shows whether its seal will spell the payee '%s'", key);
+            cli_note(cli, "the period is not released, so nothing shows whether its seal will spell the payee '%s'",
+                     key);
     }
     buf_release(&period);
     books_release(&books);
@@ -78,7 +79,8 @@ static bool lacks_item(struct cli *cli, struct named *named) {
     return is_lacking;
 }
 
-/* After an error, the coordinator answers the command. It refuses a name without an item, so nothing is lost unnoticed. */
+/* After an error, the coordinator answers the command. It refuses a name without an item, so nothing is lost unnoticed.
+ */
 static bool read_transfer(struct cli *cli, struct named *named) {
     struct books books = {0};
     bool is_transfer = cli->options.app_database != NULL &&
@@ -100,7 +102,8 @@ static bool needs_stop_in_record(struct cli *cli, struct named *named) {
 
 static enum cli_exit store_stop(struct cli *cli, struct named *named) {
     const char *actor, *reason;
-    if (!word_check_who(&cli->arguments, &named->error) || !word_read_who(&cli->arguments, &actor, &reason, &named->error))
+    if (!word_check_who(&cli->arguments, &named->error) ||
+        !word_read_who(&cli->arguments, &actor, &reason, &named->error))
         return cli_fail_usage(cli, &named->error);
     struct buf who = BUF_INIT, currency = BUF_INIT;
     buf_appendf(&who, "%s: %s", actor, reason);

@@ -8,7 +8,7 @@
 /* A decision about a misspelled name would protect nobody. So this checks `reference`, KIND/JOB/PERIOD/PAYEE, against
  * the job's other periods, and appends its currency. Errors are for books_fail. */
 bool itemless_transfer_check(struct cli *cli, struct app_db *db, const char *reference, struct buf *currency,
-                               struct error *error) MUST_USE;
+                             struct error *error) MUST_USE;
 
 /* The parts of `leasectl cancel` and `retry` for such a transfer. They return false if the word is anything else. */
 bool itemless_transfer_stop(struct cli *cli, enum cli_exit *ret_code);

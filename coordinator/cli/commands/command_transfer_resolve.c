@@ -194,8 +194,8 @@ static enum cli_exit decide(struct cli *cli, struct verdict *verdict) {
     return retry(cli, verdict);
 }
 
-/* Lets a Sender book a payment by hand. The record already keeps it from being sent, so a failure here only delays that.
- * A transfer that is not listed has left the outbox, or is set aside there. */
+/* Lets a Sender book a payment by hand. The record already keeps it from being sent, so a failure here only delays
+ * that. A transfer that is not listed has left the outbox, or is set aside there. */
 static void book(struct cli *cli, const struct verdict *verdict) {
     if (verdict->has_item && retry(cli, verdict) != CLI_YES)
         cli_note(cli, "the coordinator has not confirmed that. If 'leasectl stuck' lists the transfer, repeat this "
@@ -203,7 +203,8 @@ static void book(struct cli *cli, const struct verdict *verdict) {
     bool is_listed = item_is(verdict, "refused") || item_is(verdict, "returned") || item_is(verdict, "undecided") ||
                      item_is(verdict, "failed");
     struct error error;
-    if (!is_listed && !transfer_record_enqueue(verdict->db, verdict->kind, verdict->reference, &verdict->record, &error))
+    if (!is_listed &&
+        !transfer_record_enqueue(verdict->db, verdict->kind, verdict->reference, &verdict->record, &error))
         cli_note(cli, "it is not sent, but no worker books it until you repeat this command: %s", error.message);
 }
 
@@ -224,7 +225,8 @@ static enum cli_exit check_unreleased(struct cli *cli, struct verdict *verdict) 
     return CLI_YES;
 }
 
-/* Returns CLI_YES if the bank certainly does not have the transfer. The record's own state decides a race with a Sender. */
+/* Returns CLI_YES if the bank certainly does not have the transfer. The record's own state decides a race with a
+ * Sender. */
 static enum cli_exit check_unpaid(struct cli *cli, struct verdict *verdict) {
     const struct transfer_record *record = &verdict->record;
     struct error error;
@@ -255,11 +257,11 @@ static enum cli_exit pay_elsewhere(struct cli *cli, struct verdict *verdict) {
     enum cli_exit code = check_unpaid(cli, verdict);
     if (code != CLI_YES)
         return code;
-    const struct transfer_by_hand payment = {
-        .amount = verdict->amount != NULL ? verdict->amount : buf_text(&record->due),
-        .currency = buf_text(&verdict->currency),
-        .receipt = verdict->receipt,
-        .who = buf_text(&verdict->who)};
+    const struct transfer_by_hand payment = {.amount =
+                                                 verdict->amount != NULL ? verdict->amount : buf_text(&record->due),
+                                             .currency = buf_text(&verdict->currency),
+                                             .receipt = verdict->receipt,
+                                             .who = buf_text(&verdict->who)};
     bool is_recorded = false;
     if (!transfer_record_pay(verdict->db, verdict->reference, record, &payment, &is_recorded, &error))
         return fail_in_record(cli, &error);
@@ -402,7 +404,8 @@ const struct cli_command command_transfer_resolve = {
         "Run it first, and pay only if it succeeds. The transfer is then never sent. If --amount is not what is due,\n"
         "the rest is a difference, which 'leasectl books differences' adds to the payee's next period.\n"
         "\n"
-        "--new-account sends a transfer whose account has changed since the approval, to the account that was reported.\n"
+        "--new-account sends a transfer whose account has changed since the approval, to the account that was "
+        "reported.\n"
         "\n"
         "--returned takes a transfer whose money has come back. 'stuck' reports it until you retry it or pay it by\n"
         "other means. If the bank's reference ends with /payment-2, leave that out of TRANSFER, and add --payment 2.\n"

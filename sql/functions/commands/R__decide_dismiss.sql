@@ -72,7 +72,7 @@ BEGIN
   SELECT x.other_causes || x.cause INTO v_causes FROM lease.period_report x WHERE x.lease = p_lease AND x.kind = p_kind FOR UPDATE;
   v_kept := ARRAY(SELECT cause FROM unnest(v_causes) cause WHERE lease.finding_in(cause) IS DISTINCT FROM p_finding);
   IF v_causes IS NULL OR v_kept = v_causes THEN
-    RETURN '{}';
+    RETURN '{}'::text[];
   ELSIF v_kept = '{}' THEN
     DELETE FROM lease.period_report x WHERE x.lease = p_lease AND x.kind = p_kind;
   ELSE

@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from django.db import transaction
 from shop import bank, jobs, transfers
-from shop.models import Approval, Payout
+from shop.models import Approval, Payout, Seller
 
 import leasehold
 
@@ -49,7 +49,10 @@ def send(month):
 def send_plainly(month):
     def pay(payout):
         reference = f"plain/{payout.id}"
-        transfer = leasehold.Transfer(reference, month, str(payout.seller_id), payout.amount, reference)
+        account = Seller.objects.get(id=payout.seller_id).account
+        transfer = leasehold.Transfer(
+            reference, month, str(payout.seller_id), payout.amount, reference, account=account
+        )
         return bank.find(transfer) or transfers.send(transfer)
 
     with ThreadPoolExecutor(THREADS) as threads:

@@ -10,7 +10,7 @@ from pages import ROOT
 pytestmark = pytest.mark.default
 
 JAVA = ROOT / "clients/java/client/src/main/java/leasehold/internal"
-JOB_PARTS = ["calendar", "output", "seal", "spec", "store", "rules", "checks", "chunks", "batch", "period"]
+JOB_PARTS = ["calendar", "output", "seal", "spec", "store", "books", "rules", "checks", "chunks", "batch", "period"]
 JOBS_AND_MONEY = [*(f"job.{part}" for part in JOB_PARTS), "job", "money"]
 JAVA_ORDER = ["text", "link", "attempt", "jdbc", "files", "basis", *JOBS_AND_MONEY, "backend"]
 

@@ -7,10 +7,10 @@ The approver approves whatever has finished. The operator knows only `leasectl s
 import datetime
 from decimal import Decimal
 
-from own_corrections import month_before
 from example_shop import last_month
 from leasectl import NO, YES, all_problems
 from operators import Operator, in_parallel
+from own_corrections import month_before
 from sellers import Seller
 
 ADVICE_ROUNDS_MAX = 10

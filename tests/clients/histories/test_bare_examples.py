@@ -8,11 +8,11 @@ from decimal import Decimal
 import pytest
 
 import release
-from own_corrections import month_before, rewrite
 from example_shop import last_month
 from leasectl import YES, all_problems
 from operators import Operator
 from outboxes import app_on
+from own_corrections import month_before, rewrite
 from shop_deployment import ShopDeployment
 
 pytestmark = [pytest.mark.early, pytest.mark.timeout(3600)]

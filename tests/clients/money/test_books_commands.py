@@ -81,10 +81,15 @@ def test_payments__outlast_a_redo_and_its_differences_are_booked_once(month):
     sealed(month, {"ann": 1, ODD: "1.00"}, account=ACCOUNTS)
     assert month.release() == "finished"
     month.await_counts(sent=2)
-    statements = {row["payee"]: (row["corrections"], row["paid"], row["carried"]) for row in books(month, "statement").json}
+    statements = {
+        row["payee"]: (row["corrections"], row["paid"], row["carried"]) for row in books(month, "statement").json
+    }
     assert statements == {"ann": ("0", "1", "0"), "gone": ("-5", "0", "-5"), ODD: ("9.75", "10.75", "0")}
     history = books(month, "payments", "--payee", ODD, name=f"{KIND}/{month.release_job}").json
-    assert [(row["reference"], row["amount"]) for row in history] == [(f"{june}/{ODD}", "80.50"), (f"{month.run}/{ODD}", "10.75")]
+    assert [(row["reference"], row["amount"]) for row in history] == [
+        (f"{june}/{ODD}", "80.50"),
+        (f"{month.run}/{ODD}", "10.75"),
+    ]
 
 
 def test_view__has_a_returned_payment_and_the_next(month):
@@ -96,7 +101,9 @@ def test_view__has_a_returned_payment_and_the_next(month):
     month.ctl("retry", transfer(month, "ann"), *WHO).check(YES)
     month.await_counts(sent=1)
     month.app.query(month.ctl("books", "payments", "--view").check(YES).out)
-    rows = month.app.query("SELECT reference, state, amount FROM leasehold_payment WHERE run = %s ORDER BY 1", month.run)
+    rows = month.app.query(
+        "SELECT reference, state, amount FROM leasehold_payment WHERE run = %s ORDER BY 1", month.run
+    )
     month.app.query("DROP VIEW leasehold_payment")
     assert rows == [(f"{month.run}/ann", "returned", 70), (f"{month.run}/ann/payment-2", "paid", 70)]
 
@@ -113,8 +120,8 @@ def test_dismissed_differences__are_not_booked_unasked(month):
 
 
 def test_correction__is_booked_once_and_a_debt_is_carried(month):
-    def correct(payee, amount, *more, key="t-1"):
-        options = ["--payee", payee, "--amount", amount, "--key", key, "--actor", "ann", "--reason", "two\nlines'"]
+    def correct(payee, amount, *more, key="two\nlines'"):
+        options = ["--payee", payee, "--amount", amount, "--key", key, "--actor", "ann", "--reason", "a fee"]
         return books(month, "correct", *options, *more, name=f"{KIND}/{month.job}")
 
     with_accounts(month, {"ann": 70, "bo": 70})
@@ -127,7 +134,7 @@ def test_correction__is_booked_once_and_a_debt_is_carried(month):
     correct("bo", "1,000").check(USAGE)
     books(month, "correct", "--payee", "ann", name=f"{KIND}/typo").check(NO)
     (entry,) = books(month, "entries", "--open", name=f"{KIND}/{month.job}").json
-    assert (entry["amount"], entry["author"], entry["reason"]) == ("-100", "ann", "two\nlines'")
+    assert (entry["amount"], entry["author"], entry["key"]) == ("-100", "ann", "two\nlines'")
 
     month.period = "2026-07"
     sealed(month, {"ann": 70, "bo": 70}, account=ACCOUNTS)
@@ -175,8 +182,16 @@ def test_payment_by_hand_and_stop__count_before_the_release(month):
 
     assert month.release() == "finished"
     month.await_counts(sent=3, dropped=1)
-    assert payments(month, "method") == [("hand", "paid", "70", "hand"), ("ok", "paid", "70", "bank"), ("part", "paid", "50", "hand")]
-    assert (month.received(), month.differences(), list(month.reported())) == ({"ok": [70]}, {"part": "20"}, ["differences"])
+    assert payments(month, "method") == [
+        ("hand", "paid", "70", "hand"),
+        ("ok", "paid", "70", "bank"),
+        ("part", "paid", "50", "hand"),
+    ]
+    assert (month.received(), month.differences(), list(month.reported())) == (
+        {"ok": [70]},
+        {"part": "20"},
+        ["differences"],
+    )
     month.ctl("retry", transfer(month, "fraud"), *WHO).check(YES)
     month.await_counts(sent=4)
 
@@ -228,5 +243,9 @@ def test_batch_file__needs_the_approval_and_lists_each_payee_once(month):
     month.redo({"ann": 10, "bo": 2, "cy.held": 3, "di": 40}, account=ACCOUNTS)
     assert month.release() == "finished"
     assert lines(books(month, "export", "--new-account", "di", *WHO)) == [("di", "40", "stranger")]
-    assert payments(month, "method") == [("ann", "paid", "1", "file"), ("bo", "paid", "2", "file"), ("di", "paid", "40", "file")]
+    assert payments(month, "method") == [
+        ("ann", "paid", "1", "file"),
+        ("bo", "paid", "2", "file"),
+        ("di", "paid", "40", "file"),
+    ]
     assert (month.differences(), month.received()) == ({"ann": "9"}, {})

@@ -1,4 +1,4 @@
-"""docs/jobs/corrections.md: its code, in each example, pays the three months of its table. So does money.md's export."""
+"""docs/jobs/corrections.md: in each example, its code pays the months of its table. money.md exports them."""
 
 import shlex
 

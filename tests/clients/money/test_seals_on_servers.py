@@ -1,4 +1,4 @@
-"""Every row of rules/seals.txt, redos.txt, books.txt and accounts.txt on each server, in both clients and their kits."""
+"""Every row of rules/seals.txt, redos.txt, books.txt and accounts.txt on each server, in both clients' kits."""
 
 import importlib
 import re
@@ -69,7 +69,10 @@ def test_redos_in_python(shop):
 
 def test_books_in_python(shop):
     with stack_of(shop, "driver") as stack:
-        for check, table in ((books.test_books, books.rows("books", 5)), (books.test_account, books.rows("accounts", 3))):
+        for check, table in (
+            (books.test_books, books.rows("books", 5)),
+            (books.test_account, books.rows("accounts", 3)),
+        ):
             for row in table:
                 with payroll_on(stack.database, shop.collation) as payroll:
                     check(payroll, row)

@@ -95,7 +95,9 @@ def _report_period(comparison: _Comparison, listed: str, send: Report) -> _Compa
     # After a dismissal, the application's own corrections are outdated by any other list, also by an empty one.
     is_answered = short == comparison.dismissed if comparison.dismissed else count == 0
     # The earlier dismissal is part of the text, so that the answer to an older report with this list does not count.
-    finding = messages.DIFFERENCES.reason(count, f"{short} after {comparison.dismissed}" if comparison.dismissed else short)
+    finding = messages.DIFFERENCES.reason(
+        count, f"{short} after {comparison.dismissed}" if comparison.dismissed else short
+    )
     if is_answered:
         if comparison.reported:
             take_back(comparison.period, finding, send)

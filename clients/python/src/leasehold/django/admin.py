@@ -122,7 +122,9 @@ class ApprovalAdmin(admin.ModelAdmin):  # type: ignore[misc]
         with transaction.atomic(using=self.database):
             approval, is_new = self.model._default_manager.get_or_create(seal=sealed.seal, defaults=values)
             if is_new:
-                books.record_approval(connections[self.database], sealed.period, sealed.seal, request.user.get_username())
+                books.record_approval(
+                    connections[self.database], sealed.period, sealed.seal, request.user.get_username()
+                )
         if is_new:
             self.log_addition(request, approval, f"Approved {self.job}/{sealed.period}.")
         return HttpResponseRedirect("?" + urlencode({"period": sealed.period}))

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 from decimal import Context, Decimal
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from ... import _messages as messages
 from ..sealing.seal_faults import AMOUNT_CHARACTERS
@@ -21,7 +21,7 @@ class Minimums(NamedTuple):
         """Checks a seal's option `minimum`."""
         if option is None:
             return None
-        amounts = dict(option) if isinstance(option, Mapping) else {None: option}
+        amounts: dict[str | None, Any] = dict(option) if isinstance(option, Mapping) else {None: option}
         are_numbers = all(isinstance(amount, int | Decimal) and amount >= 0 for amount in amounts.values())
         if not are_numbers or (isinstance(option, Mapping) != has_currency and option != 0):
             raise ValueError(messages.MINIMUM_INVALID())

@@ -10,6 +10,7 @@ from ... import _backend
 from ..._db import sql
 from ..store import job_table, schema
 from .balance import text_of
+from .statement_rows import PayeeRange
 
 OPEN = ""
 """The `period` of an entry that no period has taken."""
@@ -36,6 +37,11 @@ class Entry(NamedTuple):
     reason: str = ""
     author: str = ""
 
+    def reversal(self) -> "Entry":
+        """Returns the opposite entry, which its origin has taken."""
+        amount = self.amount.copy_negate()
+        return Entry(self.payee, f"~reversed/{self.key}", EntryType.REVERSAL, amount, self.origin, period=self.origin)
+
 
 class Entries:
     """It works in the driver's open transaction. `job` includes its kind."""
@@ -53,7 +59,13 @@ class Entries:
     def read(self, condition: str, *values: object) -> list[Entry]:
         query = f"SELECT payee, entry_key, type, amount, origin FROM {self._table} WHERE job = %s AND {condition}"
         rows = sql.texts(self._driver, query, self._job, *values)
-        return [Entry(payee, key, EntryType(kind), Decimal(amount), origin) for payee, key, kind, amount, origin in rows]
+        return [
+            Entry(payee, key, EntryType(kind), Decimal(amount), origin) for payee, key, kind, amount, origin in rows
+        ]
+
+    def narrow(self, payees: PayeeRange, column: str, period: str) -> PayeeRange:
+        """Narrows the range by the entries that have the period as their `origin`, or as their `period`."""
+        return payees.narrowed(self._driver, f"{self._table} WHERE job = %s AND {column} = %s", self._job, period)
 
     def delete(self, condition: str, *values: object) -> None:
         sql.change(self._driver, f"DELETE FROM {self._table} WHERE job = %s AND {condition}", self._job, *values)
@@ -76,21 +88,6 @@ class Entries:
         """What the period itself has carried is left to a later one."""
         update = f"UPDATE {self._table} SET period = %s WHERE job = %s AND period = ''"
         sql.change(self._driver, f"{update} AND NOT (type = 'carried' AND origin = %s)", period, self._job, period)
-
-    def reverse_corrections_of(self, period: str) -> None:
-        """A redo computes what these corrections have made up for, so it takes the opposite of each."""
-        reversals = [
-            Entry(
-                payee=correction.payee,
-                key=f"~reversed/{correction.key}",
-                type=EntryType.REVERSAL,
-                amount=correction.amount.copy_negate(),
-                origin=period,
-                period=period,
-            )
-            for correction in self.read("origin = %s AND type IN ('correction', 'final')", period)
-        ]
-        self.add(reversals)
 
 
 def timestamp() -> str:

@@ -75,7 +75,7 @@ class StatementWriter:
             self._rows.move_to(self._source)
         if earned:
             self._rows.insert_earned(earned)
-            self._entries.reverse_corrections_of(self._period)
+            self._reverse_corrections()
         if not release_note.read(self._driver, self._run).exists:  # A paid payee would not get a further entry.
             self._entries.take_open(self._period)
         after: str | None = ""
@@ -96,10 +96,19 @@ class StatementWriter:
         if sql.change(self._driver, f"{update} AND commits = %s", note, key, self._chain.commits) != 1:
             raise NotCommitted(messages.BOOKS_CHANGED(self._job))
 
+    def _reverse_corrections(self) -> None:
+        """A redo computes what the corrections of this period have made up for, so it takes the opposite of each."""
+        after: str | None = ""
+        while after is not None:
+            payees = self._entries.narrow(PayeeRange(after), "origin", self._period)
+            condition = f"origin = %s AND type IN ('correction', 'final') AND {payees.condition}"
+            corrections = self._entries.read(condition, self._period, *payees.values)
+            self._entries.add([correction.reversal() for correction in corrections])
+            after = payees.last
+
     def _next_range(self, after: str) -> PayeeRange:
         payees = self._source.narrow(self._rows.narrow(PayeeRange(after)))
-        taken = f"{job_table.name_of('entry')} WHERE job = %s AND period = %s"
-        return payees.narrowed(self._driver, taken, job_table.key_of(self._job), self._period)
+        return self._entries.narrow(payees, "period", self._period)
 
     def _write_range(self, payees: PayeeRange) -> None:
         stored = {row.payee: row for row in self._rows.read(payees.condition, *payees.values)}
@@ -113,8 +122,9 @@ class StatementWriter:
             paid, carried = balance.split(self._minimums.of_currency(currency) if self._minimums else Decimal("Inf"))
             if row and paid == balance.earned and not (balance.brought or balance.corrections or balance.handed_on):
                 continue
-            amounts = [text_of(amount) for amount in (balance.brought, balance.corrections, paid, carried)]
-            changed_rows.append(StatementRow(payee, *amounts[:2], row.earned if row else "0", *amounts[2:]))
+            brought, corrections = text_of(balance.brought), text_of(balance.corrections)
+            earned = row.earned if row else "0"
+            changed_rows.append(StatementRow(payee, brought, corrections, earned, text_of(paid), text_of(carried)))
             if self._has_successor and carried != balance.handed_on:
                 change = EXACT.subtract(carried, balance.handed_on)
                 key = f"~carried/{self._chain.commits}"
@@ -151,6 +161,7 @@ class StatementWriter:
     def _zero_of(self, currency: str | None) -> Decimal:
         """Returns 0 with the decimals of the period's earnings, so that `send` gets every amount in the same form."""
         if currency not in self._zeros:
-            rows = self._rows.read("earned <> '0' AND payee LIKE %s LIMIT 1", f"%/{currency}" if currency else "%")
+            pattern = f"%/{currency}" if currency else "%"
+            rows = self._rows.read("earned <> '0' AND payee LIKE %s ORDER BY payee LIMIT 1", pattern)
             self._zeros[currency] = abs(Decimal(rows[0].earned) * 0) if rows else ZERO
         return self._zeros[currency]

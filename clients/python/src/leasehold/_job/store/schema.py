@@ -31,7 +31,7 @@ def create_tables(transactions: Transactions, tables: Iterable[str], needed_by: 
 
 
 def require_books(driver: Any) -> None:
-    """Raises if `leasectl apply` has not made the tables. In a test or on SQLite, this makes them in the transaction."""
+    """Raises if `leasectl apply` has not made the tables. In a test or on SQLite, it makes them itself."""
     is_test = _backend.current.may_share_transaction
     for table in BOOKS:
         name = job_table.name_of(table)
