@@ -196,6 +196,18 @@ def test_payment_by_hand_and_stop__count_before_the_release(month):
     month.await_counts(sent=4)
 
 
+def test_payment_by_hand__counts_for_a_period_that_has_not_begun(month):
+    sealed(month, {"ann": 70})
+    pay(month, sent=1)
+    month.period = "2026-07"
+    month.ctl("transfer", "resolve", transfer(month, "ann"), "--paid-elsewhere", "--amount", "80", *WHO).check(YES)
+    eventually(lambda: len(month.app.query("SELECT 1 FROM booked")) == 2, 60, "the application has booked it")
+    sealed(month, {"ann": 80, "bo": 1})
+    assert month.release() == "finished"
+    month.await_counts(sent=2)
+    assert (month.received(), month.reported()) == ({"bo": [1]}, {})
+
+
 def test_payment_by_hand__needs_no_cancel_and_a_stop_needs_no_item(month):
     sealed(month, {"hand": 1, "fraud": 2, "ok": 3})
     month.ctl("pause", month.kind, *WHO).check(YES)

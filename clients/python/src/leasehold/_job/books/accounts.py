@@ -83,15 +83,16 @@ class Accounts:
 
     def read(self, payee: str) -> Account | None:
         """Returns None unless the query has exactly one row for the payee."""
-        columns = f"{self._as_text('payee')}, {self._as_text('account')}, {self._mark_expression()}"
+        columns = f"{self._as_text('payee')}, {self._as_text('account', length='')}, {self._mark_expression()}"
         rows = sql.rows(self._driver, f"SELECT {columns} FROM {self._declared} WHERE payee = {self._mark}", [payee])
         texts = [list(map(sql.text_of, row)) for row in rows]
         accounts = [Account(number, mark) for found, number, mark in texts if found == payee]  # MySQL compares loosely.
         return accounts[0] if len(accounts) == 1 else None
 
-    def _as_text(self, value: str) -> str:
+    def _as_text(self, value: str, length: str = "(200)") -> str:
+        """Without a length, MySQL makes no index for a subquery of payees."""
         if self._dialect == sql.MYSQL:
-            return f"CAST({value} AS CHAR(200) CHARACTER SET utf8mb4) COLLATE utf8mb4_bin"
+            return f"CAST({value} AS CHAR{length} CHARACTER SET utf8mb4) COLLATE utf8mb4_bin"
         return f"CAST({value} AS VARCHAR)"
 
     def _payee_of_key(self, sealed: SealedRows) -> str:

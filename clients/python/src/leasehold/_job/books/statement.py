@@ -52,7 +52,6 @@ class StatementWriter:
         """Without `minimums`, the statement pays nobody."""
         kind, name, self._period = run.split("/", 2)
         self._driver = driver
-        self._run = run
         self._job = f"{kind}/{name}"
         self._minimums = minimums
         self._has_currency = has_currency
@@ -62,7 +61,9 @@ class StatementWriter:
 
         self._chain = JobStore(_run_of_chain(self._job)).read_period_in(driver)
         last_period = parse_object(self._chain.position).get("last")
-        self._is_redo = last_period == self._period or self._rows.exist()
+        self._is_released = release_note.read(driver, run).exists
+        # A period that was released before the job had books takes over no balance, as if it had brought none.
+        self._is_redo = last_period == self._period or self._is_released or self._rows.exist()
         self._has_successor = self._is_redo and last_period != self._period
         self._last_period = last_period if self._has_successor else self._period
         source = run.replace("/", "/~former/", 1) if self._is_redo else f"{self._job}/{last_period or ''}"
@@ -76,7 +77,7 @@ class StatementWriter:
         if earned:
             self._rows.insert_earned(earned)
             self._reverse_corrections()
-        if not release_note.read(self._driver, self._run).exists:  # A paid payee would not get a further entry.
+        if not self._is_released:  # A paid payee would not get a further entry.
             self._entries.take_open(self._period)
         after: str | None = ""
         while after is not None:
