@@ -10,6 +10,7 @@
 
 /* Exactly one of the two is set. */
 struct app_db {
+    bool avoids_nested_loops;
     struct db *postgresql;
     struct app_mysql *mysql;
 };
@@ -123,6 +124,15 @@ struct db *app_db_get_postgresql(struct app_db *db) {
     return db->postgresql;
 }
 
+void app_db_avoid_nested_loops(struct app_db *db) {
+    db->avoids_nested_loops = db->postgresql != NULL;
+}
+
+bool app_db_apply_planning(struct app_db *db, struct error *error) {
+    return !db->avoids_nested_loops ||
+           db_execute(db->postgresql, "SET LOCAL enable_nestloop = off; SET LOCAL jit = off", error);
+}
+
 /* ---- statements ---- */
 
 static void append_literal(struct app_db *db, const char *text, struct buf *sql) {
@@ -187,15 +197,16 @@ bool app_db_query(struct app_db *db, const char *sql, const char *const *paramet
     return is_ok;
 }
 
-static bool read_cursor(struct db *db, const char *sql, bool is_in_utc, const struct app_reader *reader,
+static bool read_cursor(struct app_db *app_db, const char *sql, bool is_in_utc, const struct app_reader *reader,
                         struct error *error) {
+    struct db *db = app_db->postgresql;
     struct buf declaration = BUF_INIT;
     size_t rows = 0;
     buf_appendf(&declaration, "DECLARE lease_stream NO SCROLL CURSOR FOR %s", sql);
     bool is_ok =
         db_begin(db, error) && db_execute(db, "SET TRANSACTION READ ONLY; SET LOCAL search_path TO DEFAULT", error) &&
         (is_in_utc || db_execute(db, "SET LOCAL TimeZone TO DEFAULT; SET LOCAL IntervalStyle TO DEFAULT", error)) &&
-        query_postgresql(db, buf_text(&declaration), NULL, &rows, error);
+        app_db_apply_planning(app_db, error) && query_postgresql(db, buf_text(&declaration), NULL, &rows, error);
     buf_release(&declaration);
     do
         is_ok = is_ok && query_postgresql(db, "FETCH 1000 FROM lease_stream", reader, &rows, error);
@@ -207,7 +218,7 @@ bool app_db_stream(struct app_db *db, const char *sql, bool is_in_utc, const str
                    struct error *error) {
     struct error later; /* a failed rollback breaks the connection, which the next call reports */
     if (db->postgresql != NULL) {
-        bool is_ok = read_cursor(db->postgresql, sql, is_in_utc, reader, error) || fail_postgresql(error);
+        bool is_ok = read_cursor(db, sql, is_in_utc, reader, error) || fail_postgresql(error);
         (void)db_rollback(db->postgresql, &later);
         return is_ok;
     }

@@ -169,6 +169,7 @@ static enum cli_exit act(struct cli *cli, struct books *books) {
     if (file == NULL && output_is_table(cli->format))
         return cli_fail(cli, CLI_USAGE, "add -o tsv or -o json. To only look, use 'leasectl books payments'",
                         "an export counts its transfers as paid, so it needs the format of a file");
+    app_db_avoid_nested_loops(books->db);
     bool is_ok = file == NULL ? make_file(&export, &count)
                               : books_read_plan(books->db, export.run, &export.plan, &export.error) &&
                                     print(&export, file, &count);

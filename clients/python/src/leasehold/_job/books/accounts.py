@@ -11,6 +11,7 @@ from ..sealing.sealed_rows import SealedRows
 from ..store import job_table, shared_sql
 
 DIGEST_CHARACTERS = 16  # A mark has so many characters of a digest, and then the account's last four.
+_REPEATED = "repeated"  # It stands in for the mark of a payee who has several accounts.
 
 
 class AccountQuery(NamedTuple):
@@ -57,17 +58,20 @@ class Accounts:
     def note(self, sealed: SealedRows, run: str, seal: str) -> str | None:
         """Stores the marks of the seal's payees in place of earlier ones. Returns a fault of the list, or None."""
         listing, parameters = sealed.payable_query()
-        payee = self._as_text("payee")
-        listed = f"SELECT {self._as_text(self._payee_of_key(sealed))} FROM ({listing}) listed"
-        rows = f"FROM {self._declared} WHERE {payee} IN ({listed})"
-        repeated = f"SELECT min({payee}) {rows} GROUP BY {payee} HAVING count(*) > {self._mark} LIMIT 1"
-        if found := sql.rows(self._driver, repeated, [*parameters, 1]):
-            return messages.ACCOUNT_REPEATED(sql.text_of(found[0][0]))
+        # A join would be quadratic while the server has no statistics for the period, so both lists are grouped.
+        listed = f"SELECT {self._as_text(self._payee_of_key(sealed))} AS payee, 0 AS accounts, NULL AS mark"
+        listed += f" FROM ({listing}) listed"
+        declared = f"SELECT {self._as_text('payee')}, 1, {self._mark_expression()} FROM {self._declared}"
+        mark = f"CASE WHEN sum(accounts) > 1 THEN '{_REPEATED}' ELSE max(mark) END"
+        rows = f"({listed} UNION ALL {declared}) payees GROUP BY payee HAVING min(accounts) = 0 AND max(accounts) = 1"
         key = job_table.key_of(run)
         sql.change(self._driver, f"DELETE FROM {self._table} WHERE run = %s AND seal = %s", key, seal)
-        values = f"{self._mark}, {self._mark}, {payee}, {self._mark_expression()}"
-        insert = f"INSERT INTO {self._table} (run, seal, payee, account) SELECT {values} {rows}"
-        sql.rows(self._driver, insert, [key, seal, *parameters])
+        insert = f"INSERT INTO {self._table} (run, seal, payee, account) SELECT {self._mark}, {self._mark}, payee"
+        sql.rows(self._driver, f"{insert}, {mark} FROM {rows}", [key, seal, *parameters])
+        repeated = f"SELECT payee FROM {self._table} WHERE run = %s AND seal = %s AND account = %s LIMIT 1"
+        if found := sql.texts(self._driver, repeated, key, seal, _REPEATED):
+            sql.change(self._driver, f"DELETE FROM {self._table} WHERE run = %s AND seal = %s", key, seal)
+            return messages.ACCOUNT_REPEATED(found[0][0])
         if not self.are_noted(run, seal) and sql.rows(self._driver, f"{listed} LIMIT {self._mark}", [*parameters, 1]):
             return messages.ACCOUNTS_MISSING()
         return None
@@ -90,7 +94,7 @@ class Accounts:
         return accounts[0] if len(accounts) == 1 else None
 
     def _as_text(self, value: str, length: str = "(200)") -> str:
-        """Without a length, MySQL makes no index for a subquery of payees."""
+        """Without a length, MySQL would group the payees as long texts, on its disk."""
         if self._dialect == sql.MYSQL:
             return f"CAST({value} AS CHAR{length} CHARACTER SET utf8mb4) COLLATE utf8mb4_bin"
         return f"CAST({value} AS VARCHAR)"
