@@ -6,9 +6,14 @@ import static org.springframework.test.web.servlet.request.MockMvcRequestBuilder
 
 import jakarta.servlet.Filter;
 import jakarta.servlet.http.Cookie;
+import java.util.ArrayList;
+import java.util.List;
 import javax.sql.DataSource;
+import leasehold.JobCall;
 import leasehold.Leasehold;
 import leasehold.PeriodResult;
+import leasehold.Sender;
+import leasehold.TestLeasehold;
 import leasehold.spring.ApprovalPage;
 import leasehold.spring.InProcessLeasehold;
 import leasehold.spring.LeaseholdAutoConfiguration;
@@ -114,10 +119,12 @@ class ApprovalPageTest {
             assertThat(ask("ann", get(PAGE + "&download=" + seal)).getStatus()).isEqualTo(200);
             assertThat(page.isApproved(result)).isFalse();
 
+            jdbc.update("UPDATE seller SET account = 'new'"); // The approval covers the account as it is then.
             for (int click = 0; click < 2; click++) {
                 assertThat(ask("ann", form(token, seal)).getStatus()).isEqualTo(303);
             }
             assertThat(page.isApproved(result)).isTrue();
+            assertThat(accountsPaidBy(beans.getBean(TestLeasehold.class))).containsExactly("new");
             assertThat(ask("ann", get(PAGE)).getContentAsString()).contains("Approved by ann", "2026-06 (approved)");
         });
     }
@@ -141,9 +148,24 @@ class ApprovalPageTest {
 
     private static PeriodResult settle(Leasehold client, JdbcTemplate jdbc) {
         jdbc.execute("CREATE TABLE payout (period varchar(9), payee varchar(9), amount int)");
-        client.job("정산", "2026-06").reads().output("payout.period").seal("payee", "amount").execute(job ->
+        jdbc.execute("CREATE TABLE seller AS SELECT '<b>' AS id, 'old' AS account");
+        JobCall call = client.job("정산", "2026-06").reads().output("payout.period").seal("payee", "amount");
+        call.account("SELECT id AS payee, account FROM seller").execute(job ->
                 job.step("pay", () -> jdbc.update("INSERT INTO payout VALUES ('2026-06', '<b>', 1700)")));
         return client.job("정산", "2026-06").result().orElseThrow();
+    }
+
+    private List<String> accountsPaidBy(TestLeasehold kit) {
+        kit.client().job("send", "2026-06").after("정산").release("transfers", page::isApproved);
+        List<String> accounts = new ArrayList<>();
+        var sender = new Sender(transfer -> {
+            accounts.add(transfer.account());
+            return null;
+        });
+        kit.forward("transfers");
+        String name = "settlement/정산/2026-06/<b>";
+        kit.handle(kit.item("transfers", name, kit.payload("transfers", name)), sender);
+        return accounts;
     }
 
     private static MockHttpServletRequestBuilder form(Cookie token, String seal) {

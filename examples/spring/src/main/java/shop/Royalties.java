@@ -36,7 +36,7 @@ class Royalties {
                     SELECT seller_id, SUM(amount) FROM sale
                     WHERE booked_at >= #{#start} AND booked_at < #{#end} GROUP BY seller_id""",
             output = "payout.period",
-            seal = @Seal(payee = "seller_id", amount = "amount"))
+            seal = @Seal(payee = "seller_id", amount = "amount", account = "SELECT id AS payee, account FROM seller"))
     public void settle() {
         JobPeriod job = CurrentJob.get();
         Instant start = job.start().toInstant();

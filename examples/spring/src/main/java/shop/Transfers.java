@@ -12,13 +12,11 @@ import org.springframework.stereotype.Component;
 class Transfers {
     private final Leasehold leasehold;
     private final ApprovalPage approvalPage;
-    private final Sellers sellers;
     private final Bank bank;
 
-    Transfers(Leasehold leasehold, ApprovalPage approvalPage, Sellers sellers, Bank bank) {
+    Transfers(Leasehold leasehold, ApprovalPage approvalPage, Bank bank) {
         this.leasehold = leasehold;
         this.approvalPage = approvalPage;
-        this.sellers = sellers;
         this.bank = bank;
     }
 
@@ -33,7 +31,6 @@ class Transfers {
     }
 
     private String send(Transfer transfer) {
-        Seller seller = sellers.findById(Long.valueOf(transfer.payee())).orElseThrow();
-        return bank.pay(seller.getAccount(), transfer);
+        return bank.pay(transfer.account(), transfer);
     }
 }

@@ -32,6 +32,7 @@ import leasehold.internal.job.EarlyFailureReporter;
 import leasehold.internal.job.InheritedCalendar;
 import leasehold.internal.job.LateChangeCheck;
 import leasehold.internal.job.NameCheck;
+import leasehold.internal.job.books.AccountQuery;
 import leasehold.internal.job.calendar.PeriodSpan;
 import leasehold.internal.job.checks.Reporter;
 import leasehold.internal.job.checks.TimeZoneCheck;
@@ -39,6 +40,7 @@ import leasehold.internal.job.output.Output;
 import leasehold.internal.job.output.OutputEntry;
 import leasehold.internal.job.period.PeriodCall;
 import leasehold.internal.job.period.RunStarter;
+import leasehold.internal.job.seal.Minimums;
 import leasehold.internal.job.seal.SealColumns;
 import leasehold.internal.job.spec.BasisSpec;
 import leasehold.internal.job.spec.CodeDigest;
@@ -47,6 +49,7 @@ import leasehold.internal.job.store.JobStore;
 import leasehold.internal.link.AbandonedException;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.Differences;
 import leasehold.internal.money.Release;
 import leasehold.internal.money.ReleaseApproval;
 import leasehold.internal.money.ReleasePreparation;
@@ -56,6 +59,7 @@ import leasehold.internal.text.Messages;
 
 /** The options of a job's call, for one period or a calendar's. Any number of hosts may make it any number of times. */
 public final class JobCall {
+    static final String DEFAULT_KIND = "settlement";
     private static final int NAME_BYTES = 100;
 
     private final Leasehold client;
@@ -69,7 +73,7 @@ public final class JobCall {
     private final List<String> kept = new ArrayList<>();
     private final List<String> exempt = new ArrayList<>();
     private final List<Consumer<RunBuilder>> options = new ArrayList<>();
-    private String kind = "settlement";
+    private String kind = DEFAULT_KIND;
     private boolean hasOwnKind;
     private boolean hasOwnDatabase;
     private String first;
@@ -84,6 +88,8 @@ public final class JobCall {
     /** The sealed columns are the payee, the amount and any others. The list is null without a seal. */
     private List<String> sealed;
     private String currency;
+    private String accountQuery;
+    private List<String> minimums;
     private boolean paysAsSealed;
 
     JobCall(Leasehold client, String job, String period, JobCalendar calendar) {
@@ -162,6 +168,25 @@ public final class JobCall {
     /** Names the currency's column for the {@link #seal}. A payee then gets one transfer for each currency. */
     public JobCall currency(String column) {
         currency = column;
+        return this;
+    }
+
+    /**
+     * Says where the {@link #seal}'s money goes, with a query such as {@code SELECT id AS payee, account FROM seller}.
+     * A transfer whose account changes after the approval waits for a person. See {@link Transfer#account}.
+     */
+    public JobCall account(String query) {
+        accountQuery = AccountQuery.check(query);
+        return this;
+    }
+
+    /**
+     * Carries a lower balance or a debt to the next period, and gives each payee a {@link Statement}. The minimum is a
+     * number, such as {@code "1000"}. If the {@link #seal} has a currency, it is {@code "0"}, or a number for each
+     * currency, such as {@code "1000 KRW", "10 USD"}. A currency that is not named has the minimum 0.
+     */
+    public JobCall minimum(String... amounts) {
+        minimums = List.of(amounts);
         return this;
     }
 
@@ -323,10 +348,15 @@ public final class JobCall {
         JobStore sealedJob = storeOf(client, application, database, kind, after);
         Outbox outbox = client.outbox(to);
         Reporter aboutSealedJob = (name, data) -> send(after + "/" + name, data);
-        var approval = new ReleaseApproval(Objects.requireNonNull(approved), aboutSealedJob,
+        var differences = new Differences(sealedJob, client.backend.releasedTables(), aboutSealedJob);
+        var approval = new ReleaseApproval(Objects.requireNonNull(approved), aboutSealedJob, differences,
                 () -> findLateChangeCheck(sealedJob, aboutSealedJob));
         var release = new Release(releaseJob, sealedJob, outbox, to, client.backend.transferTables(), approval);
-        return execute(release::work, release);
+        JobOutcome outcome = execute(release::work, release);
+        if (!client.stopping.isRequested()) {
+            differences.report();
+        }
+        return outcome;
     }
 
     /** What the job has recorded of this period, for an approval. Empty unless it has finished. Needs no Kafka. */
@@ -347,6 +377,11 @@ public final class JobCall {
     public SealedPeriods sealedPeriods() {
         JobStore store = storeOf(client, new Application() { }, source(), kind, job);
         return new SealedPeriods(store, client.backend.releasedTables());
+    }
+
+    /** For framework integrations: the books of the job with this name and kind. */
+    public Books books() {
+        return client.books(kind, job);
     }
 
     /** Returns null unless this process knows the job that this release follows, and a change would hold a period. */
@@ -421,6 +456,9 @@ public final class JobCall {
         if (currency != null && sealed == null) {
             throw new IllegalStateException("the job " + job + " names a currency, but no seal");
         }
+        if ((accountQuery != null || minimums != null) && sealed == null) {
+            throw new IllegalStateException("the job " + job + " names an account or a minimum, but no seal");
+        }
         OutputEntry.check(output, kept, calendar != null, columnZone() != null);
         client.requireOpen();
         if (!client.isEnabled()) {
@@ -493,7 +531,9 @@ public final class JobCall {
         var basis = new BasisSpec(source(), replica, () -> typesOf(span), () -> queriesOf(span), watchKeys, exempt);
 
         SealColumns sealColumns = sealed == null ? null : SealColumns.of(output, sealed, currency);
-        var result = new JobSpec.Result(new Output(output, kept, inColumnZone), allowsEmpty, sealColumns);
+        Minimums byCurrency = minimums == null ? null : Minimums.of(minimums, currency != null);
+        var ownOutput = new Output(output, kept, inColumnZone);
+        var result = new JobSpec.Result(ownOutput, allowsEmpty, sealColumns, byCurrency, accountQuery);
 
         return new JobSpec(kind, version, builds, schedule, basis, result, release);
     }
@@ -593,7 +633,7 @@ public final class JobCall {
         return new CalendarPeriod(own.name(), own.start(), own.end());
     }
 
-    private static String checkJobName(String name) {
+    static String checkJobName(String name) {
         if (Wire.checkName(name, NAME_BYTES).contains("/")) {
             throw new IllegalArgumentException("invalid name \"" + name + "\": a job's name has no slash");
         }

@@ -208,6 +208,15 @@ public final class Leasehold implements AutoCloseable {
         return new Outbox(this, kind);
     }
 
+    /** Returns the books of the job with that name, which has a seal and the kind settlement. */
+    public Books books(String job) {
+        return books(JobCall.DEFAULT_KIND, job);
+    }
+
+    public Books books(String kind, String job) {
+        return new Books(this, Objects.requireNonNull(kind), job);
+    }
+
     /** Cancels an item or run, so that its holder becomes stale. Throws FinalException if it has ended. */
     public void cancel(String kind, String name, String reason) {
         JsonNode data = Wire.object().put("actor", holder()).put("reason", Wire.reason(reason, Wire.REASON_CHARACTERS));

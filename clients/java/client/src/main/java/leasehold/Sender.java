@@ -18,12 +18,15 @@ import leasehold.internal.money.SenderOptions;
 import leasehold.internal.money.TransferAttempt;
 import leasehold.internal.money.TransferNames;
 import leasehold.internal.money.TransferOutcome;
+import leasehold.internal.money.TransferRow;
 import leasehold.internal.money.TransferState;
 import leasehold.internal.text.Messages;
 
 /** A handler of items that sends each transfer of {@link JobCall#release} once. Immutable. */
 public final class Sender implements Handler<Item, Exception> {
     private static final long KEYS_LAST_MIN_S = 600;
+    /** Leaving a transfer to a batch file has no effect, so it may always be repeated. */
+    private static final Duration BATCH_KEYS_LAST = Duration.ofDays(3650);
 
     /** It runs outside any transaction. */
     @FunctionalInterface
@@ -70,6 +73,11 @@ public final class Sender implements Handler<Item, Exception> {
 
     private Sender(SenderOptions last, Consumer<SenderOptions> change) {
         options = last.with(change);
+    }
+
+    /** Returns a Sender for a bank that takes files. {@code leasectl books export} then lists its transfers. */
+    public static Sender forBatchFiles() {
+        return new Sender(transfer -> TransferRow.UNEXPORTED).keysLast(BATCH_KEYS_LAST);
     }
 
     /**

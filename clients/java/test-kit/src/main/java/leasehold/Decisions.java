@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import leasehold.LeaseRow.Basis;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Link;
@@ -159,7 +160,9 @@ final class Decisions {
                 return row.answer("reported");
             }
         }
-        if (code == null) {
+        if (code == null && data.has("reason")) {
+            takeBack(label, data.get("reason").asText());
+        } else if (code == null) {
             reports.remove(label);
         } else if (!List.of("unprepared", "lost", "new").contains(code) // the test gets the exception itself
                 && (mayWait || !List.of("waiting", "foreign").contains(code))) {
@@ -174,6 +177,17 @@ final class Decisions {
         }
         ObjectNode answer = row.code == null ? row.answer("reported") : row.answer("reported").put("code", row.code);
         return row.dismissedBy == null ? answer : answer.put("doubts_dismissed_by", row.dismissedBy);
+    }
+
+    /** Removes the lines of a period's report that end with the same finding as the reason. */
+    private void takeBack(String label, String reason) {
+        String finding = reason.substring(reason.lastIndexOf(' ') + 1);
+        reports.computeIfPresent(label, (same, report) -> {
+            String[] codeAndText = report.split(": ", 2);
+            String others = codeAndText[1].lines().filter(line -> !line.endsWith(finding))
+                    .collect(Collectors.joining("\n"));
+            return others.isEmpty() ? null : codeAndText[0] + ": " + others;
+        });
     }
 
     private ObjectNode start(LeaseRow row, JsonNode data, Command command) {

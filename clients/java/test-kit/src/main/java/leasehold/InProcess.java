@@ -27,6 +27,7 @@ import leasehold.internal.backend.Backend;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.job.spec.JobOutline;
+import leasehold.internal.job.store.BookTables;
 import leasehold.internal.job.store.ChunkEnd;
 import leasehold.internal.job.store.JobTable;
 import leasehold.internal.job.store.Transactions;
@@ -53,6 +54,10 @@ final class InProcess implements Backend {
     final MemoryOutbox outbox = new MemoryOutbox(this);
     final MemoryTable jobs = new MemoryTable();
     final MemoryTransfers transfers = new MemoryTransfers(this, jobs);
+    private final MemoryRows books = new MemoryRows(this);
+    private final MemoryEntries entries = new MemoryEntries(books);
+    private final BookTables bookTables =
+            new BookTables(entries, new MemoryStatements(books), new MemoryAccounts(books), List.of());
     /** For each run, how often a test has edited its rows, and after how many more chunks it crashes. */
     final Map<String, Integer> edits = new ConcurrentHashMap<>();
     final Map<String, AtomicInteger> crashes = new ConcurrentHashMap<>();
@@ -174,7 +179,12 @@ final class InProcess implements Backend {
 
     @Override
     public ReleasedTables releasedTables() {
-        return new MemoryReleases(transfers);
+        return new MemoryReleases(transfers, entries);
+    }
+
+    @Override
+    public BookTables bookTables() {
+        return bookTables;
     }
 
     @Override
@@ -245,6 +255,7 @@ final class InProcess implements Backend {
         effects.clear();
         jobs.clear();
         transfers.clear();
+        books.clear();
         outbox.clear();
         edits.clear();
         crashes.clear();

@@ -2,18 +2,25 @@ package leasehold;
 
 import java.math.BigDecimal;
 import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import leasehold.internal.basis.Query;
+import leasehold.internal.job.store.JobStore;
 import leasehold.internal.money.ReleasedTables;
 import leasehold.internal.money.TransferRow;
+import leasehold.internal.money.TransferState.Bank;
 import leasehold.internal.money.TransferTables.Due;
 
 /** Reads all transfers of a period from the kit's memory. */
 final class MemoryReleases extends ReleasedTables {
     private final MemoryTransfers transfers;
+    private final MemoryEntries entries;
 
-    MemoryReleases(MemoryTransfers transfers) {
+    MemoryReleases(MemoryTransfers transfers, MemoryEntries entries) {
+        this.entries = entries;
         this.transfers = transfers;
     }
 
@@ -48,5 +55,26 @@ final class MemoryReleases extends ReleasedTables {
             records.put(key, new Recorded(row.state(), new BigDecimal(row.amount())));
         }
         return records;
+    }
+
+    /** This does what {@link leasehold.internal.job.store.SharedSql#DIFFERENCES} does in a database. */
+    @Override
+    public Query differences(Connection connection, JobStore period, String seal, boolean onlyOverpaid)
+            throws SQLException {
+        Map<String, BigDecimal> amounts = readAmounts(connection, period.run());
+        List<List<String>> rows = new ArrayList<>();
+        for (String payee : transfers.readRecordedPayees(connection, period.run(), "")) {
+            TransferRow recorded = transfers.read(connection, period.run(), seal, payee).row();
+            BigDecimal due = amounts.getOrDefault(payee, BigDecimal.ZERO);
+            BigDecimal booked = entries.sumDifferences(period.job(), period.periodName(), payee);
+            boolean isPaid = recorded.state().bank == Bank.YES && !TransferRow.UNEXPORTED.equals(recorded.receipt());
+            BigDecimal unpaid = isPaid ? due.subtract(new BigDecimal(recorded.amount())) : BigDecimal.ZERO;
+            int sign = unpaid.compareTo(booked);
+            if (recorded.state().bank != Bank.MAYBE && (onlyOverpaid ? sign < 0 : sign != 0)) {
+                String paid = isPaid ? recorded.amount() : "";
+                rows.add(List.of(payee, due.toPlainString(), paid, booked.toPlainString()));
+            }
+        }
+        return ConstantQuery.of(connection, List.of("payee", "due", "paid", "booked"), rows);
     }
 }

@@ -36,6 +36,11 @@ final class MemoryTable extends JobTable {
     }
 
     @Override
+    public boolean exists(Connection connection) {
+        return true;
+    }
+
+    @Override
     public synchronized Map<String, JobRow> read(Connection connection, String run) {
         Map<String, JobRow> rows = new TreeMap<>(rowsOf(run));
         rows.values().removeIf(marks::containsKey);
@@ -89,6 +94,25 @@ final class MemoryTable extends JobTable {
             marks.put(row, Thread.currentThread());
         }
         put(run, part, row);
+    }
+
+    @Override
+    public synchronized void insertIfAbsent(Connection connection, String run, String part, JobRow row) {
+        if (!rowsOf(run).containsKey(part)) {
+            put(run, part, row);
+        }
+    }
+
+    @Override
+    public synchronized void countCommit(Connection connection, String run, String part) {
+        JobRow row = rowsOf(run).get(part);
+        put(run, part, row.withCommits(row.commits() + 1));
+    }
+
+    @Override
+    public synchronized void writePosition(Connection connection, String run, String part, String position) {
+        JobRow row = rowsOf(run).get(part);
+        put(run, part, new JobRow(row.fence(), row.commits(), row.state(), position, row.basis(), row.fences()));
     }
 
     @Override

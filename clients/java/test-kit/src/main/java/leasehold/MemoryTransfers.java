@@ -65,7 +65,7 @@ final class MemoryTransfers extends TransferTables {
     @Override
     public synchronized List<Due> readSent(Connection connection, String run, String first, String last) {
         return recordsOf(run).subMap(first, true, last, true).entrySet().stream()
-                .filter(one -> one.getValue().state() == TransferState.SENT && one.getValue().detail() == null)
+                .filter(one -> one.getValue().state() == TransferState.SENT)
                 .map(one -> new Due(one.getKey(), one.getValue().amount())).toList();
     }
 
@@ -116,6 +116,10 @@ final class MemoryTransfers extends TransferTables {
         }
         return isCurrent;
     }
+
+    /** Only leasectl reads the returned payments, so the kit does not keep them. */
+    @Override
+    public void keepReturned(Connection connection, String run, String payee, String time) {}
 
     @Override
     public synchronized List<ReturnNotice> readNotices(Connection connection, String run, String payee) {

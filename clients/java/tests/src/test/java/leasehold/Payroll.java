@@ -25,8 +25,13 @@ import java.util.stream.Stream;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.backend.Backend;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.job.Application;
+import leasehold.internal.job.store.BookTables;
 import leasehold.internal.job.store.ChunkEnd;
+import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.JobTable;
+import leasehold.internal.job.store.RowState;
+import leasehold.internal.job.store.SharedSql;
 import leasehold.internal.link.Link;
 import leasehold.internal.money.RedoDoubts;
 import leasehold.internal.money.ReleasedTables;
@@ -60,7 +65,7 @@ final class Payroll implements AutoCloseable {
     final Traffic traffic = new Traffic();
     final TestLeasehold kit = new TestLeasehold();
     final InProcess backend = (InProcess) kit.client().backend;
-    final Leasehold client = new Leasehold(Leasehold.builder().database(DATABASE), withRealTables());
+    final Leasehold client;
     final List<Integer> positions = new ArrayList<>();
     final List<Transfer> bank = new ArrayList<>();
     /** What happens, once, at the end of the chunk that begins at a position. */
@@ -79,13 +84,22 @@ final class Payroll implements AutoCloseable {
     boolean isServer;
 
     Payroll() {
+        this(true);
+    }
+
+    private Payroll(boolean hasRealTables) {
+        client = new Leasehold(Leasehold.builder().database(DATABASE), hasRealTables ? withRealTables() : backend);
         String payee = Objects.toString(System.getenv("PAYROLL_PAYEE"), "varchar_ignorecase(40)");
-        Stream.concat(TABLES.keySet().stream(),
-                Stream.of("leasehold_job", "leasehold_due", "leasehold_transfer", "leasehold_return"))
+        Stream.of(TABLES.keySet(), SharedSql.COLUMNS.keySet(), Set.of("leasehold_job")).flatMap(Set::stream)
                 .forEach(table -> query("DROP TABLE IF EXISTS " + table));
         TABLES.forEach((table, columns) -> query("CREATE TABLE " + table + " (" + columns.formatted(payee) + ")"));
         query("INSERT INTO advance VALUES ('ann', 2), ('bo', 3)");
         earn("ann 1; bo 2; cy 3");
+    }
+
+    /** Returns a payroll whose records are in the kit's memory, as they are in an application's test. */
+    static Payroll inMemory() {
+        return new Payroll(false);
     }
 
     /** Each row's values, joined by spaces. */
@@ -188,6 +202,37 @@ final class Payroll implements AutoCloseable {
         }
     }
 
+    /** Does the same for any period, if it has begun, and removes its reports. */
+    void startOver(String period) {
+        String run = KIND + "/pay/" + period;
+        synchronized (backend) {
+            backend.decisions.reports.remove(run);
+            if (backend.decisions.rows.remove(run) == null) {
+                return;
+            }
+        }
+        store().ofPeriod(period).mark(RowState.Period.MUST_START_OVER);
+    }
+
+    /** Returns the store of the job as a whole. */
+    JobStore store() {
+        return JobCall.storeOf(client, new Application() { }, DATABASE, KIND, "pay");
+    }
+
+    /** Runs one of the application's own transactions. */
+    void transact(JobStore.Statements statements) {
+        store().transactUnleased(statements);
+    }
+
+    /** Creates the tables of the books, as {@code leasectl apply} does. */
+    void createBooks() {
+        store().createTables(client.backend.bookTables().definitions());
+    }
+
+    void correct(Correction correction) {
+        transact(connection -> client.books("pay").correct(connection, correction));
+    }
+
     void editRecord(String change) {
         query("UPDATE leasehold_job SET " + change + " WHERE part = '' AND run = ?", RUN);
     }
@@ -269,7 +314,8 @@ final class Payroll implements AutoCloseable {
 
     private Backend withRealTables() {
         Map<String, Object> tables = Map.of("jobTable", new Records(), "transferTables", new TransferTables(),
-                "releasedTables", new ReleasedTables(), "redoCheck", new RedoDoubts(new ReleasedTables()));
+                "releasedTables", new ReleasedTables(), "redoCheck", new RedoDoubts(new ReleasedTables()),
+                "bookTables", BookTables.IN_DATABASE);
         return (Backend) Proxy.newProxyInstance(Backend.class.getClassLoader(), new Class<?>[] {Backend.class},
                 (self, method, arguments) -> {
                     switch (method.getName()) {

@@ -62,7 +62,7 @@ class SealsTest {
                 payroll.seal(row.get(2), "amount", PER_CURRENCY);
                 assertEquals(List.of("FINISHED", row.get(3)), List.of(payroll.release(), payroll.send()));
                 assertEquals(Long.parseLong(row.get(4)),
-                        payroll.backend.decisions.rows.values().stream().filter(one -> "differs".equals(one.code))
+                        payroll.backend.decisions.rows.values().stream().filter(one -> "refused".equals(one.code))
                                 .count());
             }
         });

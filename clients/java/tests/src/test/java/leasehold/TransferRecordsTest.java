@@ -107,7 +107,7 @@ class TransferRecordsTest extends TransferFixture {
     @Test
     void theTableOfAnOldReleaseIsRefusedAndNothingIsSent() {
         release("ann 70");
-        payroll.query("ALTER TABLE leasehold_transfer DROP COLUMN currency, payment, keyed_at, verdict, noticed");
+        payroll.query("ALTER TABLE leasehold_transfer DROP COLUMN seal, sent_at, account");
         assertContains("[record_outdated]", attempt(throwing(new IOException("the bank was called"))));
         assertEquals(List.of(), payroll.query("SELECT state FROM leasehold_transfer"));
         assertFinding("record_outdated", "leasectl apply", () -> payroll.notice(ANN, "r-1", null));
@@ -163,14 +163,6 @@ class TransferRecordsTest extends TransferFixture {
         assertEquals(List.of("", "dead"), List.of(payroll.send(), payroll.kit.state("transfers", ANN)));
         payroll.kit.retry("transfers", ANN);
         assertEquals(List.of("ann=70", "ann=70"), List.of(payroll.send(), payroll.send()));
-    }
-
-    @ParameterizedTest
-    @CsvSource({"70, dropped", "60, differs"})
-    void aStoppedTransferIsComparedWithWhatWasBookedInstead(String booked, String code) {
-        release("ann 70");
-        remember(Wire.object().put("stopped", true).put("booked", booked));
-        assertEquals(code, attempt(paying("r-1")).path("code").asText());
     }
 
     @ParameterizedTest
@@ -265,40 +257,26 @@ class TransferRecordsTest extends TransferFixture {
         assertContains("an operator has stopped it", attempt(paying("r-1")));
     }
 
-    @ParameterizedTest
-    @CsvSource(delimiter = '|', value = {"   | 70.00 was sent, and 80.00 is due | 10.00", "4 | so 6.00 is left | 10.00",
-        "unknown | look for any that you have booked | 10.00", "10 | 70.00 was sent, and 80.00 is due |"})
-    void aDifferenceSaysWhatIsLeftToBook(String booked, String words, String difference) {
-        release("ann 70");
-        payroll.send();
-        payroll.startOver();
-        release("ann 80");
-        remember(Wire.object().put("booked", booked));
-        payroll.send();
-        assertContains(words, recorded("detail"));
-        assertEquals(difference, payroll.item.transferReport.get("difference").textValue());
-    }
-
     @Test
-    void aDifferenceNamesThePaymentInTheOtherCurrency() {
+    void aRefusalNamesThePaymentInTheOtherCurrency() {
         release("ann 70");
         payroll.send();
         payroll.startOver();
         release("ann 5 currency=USD", "per", "currency");
         payroll.send();
-        assertContains("70.00 was sent, and 5.00 USD is due", recorded("detail"));
+        assertContains("may have moved paid money into it: 70.00 was sent", recorded("detail"));
     }
 
     @ParameterizedTest
     @CsvSource({"70, 70", "0, some"})
-    void aDifferenceSaysIfThePaymentInTheOtherCurrencyIsUncertain(String amount, String text) {
+    void aRefusalSaysIfThePaymentInTheOtherCurrencyIsUncertain(String amount, String text) {
         release("ann 70", "per", "currency");
         payroll.query("INSERT INTO leasehold_transfer (run, payee, state, amount, fence, key_number, sends, failures) "
                 + "VALUES (?, 'ann/KRW', 'begun', ?, 0, 0, 25, 0)", RUN, amount);
         payroll.startOver();
         release("ann 5 currency=USD", "per", "currency");
         payroll.send();
-        assertContains("perhaps " + text + " KRW was sent, and 5.00 USD is due", recorded("detail"));
+        assertContains("perhaps " + text + " KRW was sent", recorded("detail"));
     }
 
     @Test

@@ -19,7 +19,6 @@ class TransferReturnsTest extends TransferFixture {
         attempt(paying("r-1"));
         payroll.startOver();
         release("ann 80");
-        remember(Wire.object().put("booked", "10"));
         payroll.send();
         payroll.notice(ANN, "r-1", null);
         payroll.send();

@@ -38,8 +38,6 @@ class TransfersTest {
             "retried", Wire.object().put("reopened", true).put("retried_after", 1),
             "used", Wire.object().put("reopened", true).put("retried_after", 0),
             "stopped", Wire.object().put("stopped", true),
-            "booked", Wire.object().put("booked", "10"),
-            "unknown", Wire.object().put("booked", "unknown"),
             "copied", Wire.object().put("payment", 2).put("amount", "60"),
             "uncopied", Wire.object().put("payment", 2));
 
@@ -245,6 +243,11 @@ class TransfersTest {
                         + (answer.equals("closed") && !row[3].equals("0") ? " rekeyed" : "")).toList();
         String code = payroll.item.verdict.data().path("code").asText("");
         var state = Map.of("finish", "finished", "release", "later", "fail", "dead").get(payroll.item.verdict.verb());
+        boolean isPaidOtherwise = state.equals("finished") && RuleTables.cellOf(after).startsWith("sent other");
+        List<String> comparisons = payroll.query("SELECT 1 FROM leasehold_job WHERE run LIKE '%~differences%'");
+        if (isPaidOtherwise && !comparisons.isEmpty()) {
+            code = "differs";
+        }
         return List.of(RuleTables.cellOf(calls), RuleTables.cellOf(after), (state + " " + code).strip());
     }
 
@@ -292,17 +295,16 @@ class TransfersTest {
         boolean isCertain = words.contains("certain") || sequel != null;
         boolean isNoticed = words.contains("noticed") || isCertain;
         int payment = words.contains("second") || words.contains("upheld") ? 2 : 1;
-        payroll.query("INSERT INTO leasehold_transfer (run, payee, state, amount, sends, detail, fence, "
+        payroll.query("INSERT INTO leasehold_transfer (run, payee, state, amount, sends, fence, "
                 + "key_number, failures, receipt, payment, keyed_at, verdict, noticed) "
-                + "VALUES (?, 'ann', ?, ?, ?, ?, ?, ?, 0, ?, ?, ?, ?, ?)", Payroll.RUN, words.get(0),
+                + "VALUES (?, 'ann', ?, ?, ?, ?, ?, 0, ?, ?, ?, ?, ?)", Payroll.RUN, words.get(0),
                 choose.apply(Map.of("other", "60", "negative", "-5", "lost", "0"), "70"),
-                choose.apply(Map.of("spent", 25), 0),
-                choose.apply(Map.of("listed", "70 was sent, and 80 is due"), null), fence,
+                choose.apply(Map.of("spent", 25), 0), fence,
                 choose.apply(Map.of("rekeyed", 1), 0),
                 choose.apply(Map.of("same", "r-notice", "own", "r-own"), null), payment,
                 choose.apply(Map.of("young", now - 60, "old", now - KEYS_LAST.toSeconds() / 2 - 60,
                         "future", now + 3600), null),
-                choose.apply(Map.of("elsewhere", "paid_elsewhere", "upheld", "paid_elsewhere"), null),
+                choose.apply(Map.of("elsewhere", "paid_elsewhere", "upheld", "paid_elsewhere", "early", "stopped"), null),
                 isNoticed || payment == 2 ? 1 : 0);
         String notice = "INSERT INTO leasehold_return VALUES (?, 'ann', ?, ?, 'closed', ?, ?)";
         if (payment == 2) {

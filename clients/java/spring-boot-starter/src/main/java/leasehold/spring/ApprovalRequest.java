@@ -71,7 +71,7 @@ record ApprovalRequest(
     }
 
     private void approve(SealedList list, String user) {
-        page.approvals.add(list.seal(), user);
+        page.approvals.add(list.period(), list.seal(), user);
         Link.LOG.info("{} has approved {}/{} with the seal {}", user, page.job, list.period(), list.seal());
         response.setStatus(HttpStatus.SEE_OTHER.value());
         response.setHeader("Location", ApprovalHtml.linkTo(list.period()));

@@ -13,7 +13,9 @@ import leasehold.JobCall;
 import leasehold.Leasehold;
 import leasehold.internal.basis.Query;
 import leasehold.internal.job.Application;
+import leasehold.internal.job.books.AccountQuery;
 import leasehold.internal.job.output.OutputEntry;
+import leasehold.internal.job.seal.Minimums;
 import leasehold.internal.job.seal.SealColumns;
 import leasehold.internal.link.Wire;
 import org.aopalliance.intercept.MethodInvocation;
@@ -54,6 +56,7 @@ final class JobAttributes {
                     !beans.resolveEmbeddedValue(job.columnZone()).isEmpty());
             Wire.checkRange("the number of seals", job.seal().length, 0, 1);
             Stream.of(job.seal()).forEach(seal -> SealColumns.of(resolve(job.output()), columnsOf(seal), null));
+            Stream.of(job.seal()).forEach(this::checkBooks);
             Wire.checkRange("version", job.version(), 0, Integer.MAX_VALUE);
             if (!job.ready().isEmpty() && !isExpression(job.ready())) {
                 toBoolean(beans.resolveEmbeddedValue(job.ready()));
@@ -89,6 +92,7 @@ final class JobAttributes {
                 columns.stream().skip(2).toArray(String[]::new)));
         Stream.of(job.seal()).map(Seal::currency).filter(column -> !column.isEmpty())
                 .forEach(column -> options.currency(beans.resolveEmbeddedValue(column)));
+        Stream.of(job.seal()).forEach(seal -> declareBooks(options, seal));
         resolve(job.keep()).forEach(options::keep);
         resolve(job.exempt()).forEach(options::exempt);
         options.holdOnChange(holdsOnChange());
@@ -123,6 +127,24 @@ final class JobAttributes {
         return new Application.Job(beans.resolveEmbeddedValue(job.kind()),
                 job.database().isEmpty() ? null : constants.database(job.database()), application(),
                 isConstant ? calendar(constants).terms(null) : null, holdingCall);
+    }
+
+    private void checkBooks(Seal seal) {
+        if (!seal.account().isEmpty()) {
+            AccountQuery.check(beans.resolveEmbeddedValue(seal.account()));
+        }
+        if (seal.minimum().length > 0) {
+            Minimums.of(resolve(seal.minimum()), !seal.currency().isEmpty());
+        }
+    }
+
+    private void declareBooks(JobCall options, Seal seal) {
+        if (!seal.account().isEmpty()) {
+            options.account(beans.resolveEmbeddedValue(seal.account()));
+        }
+        if (seal.minimum().length > 0) {
+            options.minimum(resolve(seal.minimum()).toArray(String[]::new));
+        }
     }
 
     private boolean holdsOnChange() {

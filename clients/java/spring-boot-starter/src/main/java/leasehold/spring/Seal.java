@@ -20,6 +20,12 @@ public @interface Seal {
     /** Further columns that must not change. */
     String[] also() default {};
 
+    /** A query with the columns payee and account. See {@link leasehold.JobCall#account}. */
+    String account() default "";
+
+    /** The least balance that is paid, as in "1000" or "10 USD". See {@link leasehold.JobCall#minimum}. */
+    String[] minimum() default {};
+
     /** See {@link leasehold.JobCall#holdOnChange(boolean)}. */
     boolean holdOnChange() default true;
 }

@@ -13,6 +13,7 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TimeZone;
+import java.util.stream.Stream;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Drivers;
 import leasehold.internal.jdbc.Interceptor;
@@ -53,6 +54,16 @@ public record Query(String sql, Object[] parameters) {
             return Dialect.value(connection, POSTGRESQL.replace("{query}", subquery), parameters);
         }
         return Interceptor.exempt(() -> rows(connection, false)).text();
+    }
+
+    /** Returns the parameters of a statement that has further ones ahead of this query. */
+    public Object[] parametersAfter(String... first) {
+        return Stream.concat(Stream.of(first), Stream.of(parameters)).toArray();
+    }
+
+    /** Returns the parameters of a statement that has further ones behind this query. */
+    public Object[] parametersBefore(String... last) {
+        return Stream.concat(Stream.of(parameters), Stream.of(last)).toArray();
     }
 
     /** Returns null unless the server can compute the digest by itself. */

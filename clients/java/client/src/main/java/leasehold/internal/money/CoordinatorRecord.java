@@ -7,8 +7,6 @@ import com.fasterxml.jackson.databind.JsonNode;
  * docs/reference/transfer-record.md describes.
  */
 record CoordinatorRecord(JsonNode fields) {
-    static final String UNKNOWN = "unknown";
-
     /** Tells whether an operator has stopped the transfer. Only a retry sends it then. */
     boolean isStopped() {
         return fields.path("stopped").asBoolean();
@@ -22,11 +20,6 @@ record CoordinatorRecord(JsonNode fields) {
     /** Tells whether an operator has asked for a payment since the attempt with that fence. */
     boolean isRetryAfter(long fence) {
         return fields.path("retried_after").asLong(-1) >= fence;
-    }
-
-    /** Returns the difference that an operator has dismissed as booked: a number, UNKNOWN, or null for none. */
-    String bookedDifference() {
-        return fields.path("booked").textValue();
     }
 
     /** Returns the time, in epoch seconds, before which no Sender can have sent the payment. */

@@ -18,6 +18,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.stream.StreamSupport;
 import leasehold.LeaseException;
+import leasehold.internal.job.books.AccountQuery.Account;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
@@ -180,7 +181,8 @@ public final class HoldRechecks {
         if (options.payee != null && !TransferNames.isSameColumn(plan.payeeColumn(), options.payee)) {
             throw new NeedsAttemptException();
         }
-        String reason = options.hold.reason(connection, TransferAttempt.argumentOf(name, row));
+        Account account = TransferAttempt.readAccount(connection, plan, key);
+        String reason = options.hold.reason(connection, TransferAttempt.argumentOf(name, row, account));
         if (reason == null || reason.isEmpty()) {
             throw new NeedsAttemptException();
         }

@@ -22,7 +22,7 @@ import leasehold.internal.text.Reason;
  * @param reporter reports on the periods of the sealed job, and not on those of the release
  * @param inputCheck gives the sealed job's check for late changes, or null if this process does not have it
  */
-public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporter,
+public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporter, Differences differences,
         Supplier<LateChangeCheck> inputCheck) {
     /** Returns why the release must wait, or null. */
     String findObstacle(JobStore sealedPeriod) {
@@ -41,6 +41,9 @@ public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporte
         boolean isApproved = approved.test(plan.toResult(period));
         // The comparison comes second, so that it finds each change from before the approval.
         String hold = findHold(sealedPeriod, plan, isApproved);
+        if (plan.hasStatement() && paysDebtor(sealedPeriod, isApproved)) {
+            hold = Messages.RELEASE_OUTDATED.of(sealedPeriod.run());
+        }
         return isApproved ? hold : explainMissingApproval(sealedPeriod, plan);
     }
 
@@ -55,6 +58,21 @@ public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporte
             return Messages.RELEASE_UNCOMPARED.of(sealedPeriod.run());
         }
         return hasHoldingChange(sealedPeriod) ? Messages.RELEASE_OUTDATED.of(sealedPeriod.run()) : null;
+    }
+
+    /** A released period takes no further entry, so a redo could not deduct the debt there. */
+    private boolean paysDebtor(JobStore sealedPeriod, boolean mayTakeBack) {
+        Reason debtors = sealedPeriod.query(connection -> {
+            boolean isReleased = sealedPeriod.ofReleaseNote().readPeriod(connection) != null;
+            return isReleased ? null : differences.findDebtors(connection, sealedPeriod);
+        });
+        if (debtors != null) {
+            return !reporter.reportChange(sealedPeriod.periodName(), debtors).has("dismissed_by");
+        }
+        if (mayTakeBack) {
+            reporter.takeBack(sealedPeriod.periodName(), Messages.PAYS_DEBTOR.reason("", 0));
+        }
+        return false;
     }
 
     private boolean hasHoldingChange(JobStore sealedPeriod) {

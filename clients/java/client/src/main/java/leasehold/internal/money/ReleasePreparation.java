@@ -1,11 +1,9 @@
 package leasehold.internal.money;
 
 import java.sql.SQLException;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Collectors;
 import leasehold.LeaseException;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.OutboxTable;
@@ -18,8 +16,6 @@ import leasehold.internal.text.Messages;
 
 /** What each call of a release does before it turns to a period. It needs no lease. */
 public final class ReleasePreparation {
-    private static final String DUE_TABLE = "leasehold_due";
-
     private final Release release;
     private final JobStore store;
 
@@ -30,7 +26,7 @@ public final class ReleasePreparation {
 
     public void run(EarlyFailureReporter failures) {
         requireOutbox(failures);
-        createTables();
+        store.createTables(release.tables().definitions());
         store.transactUnleased(release.tables()::requireCurrentTable);
         store.readOrCreate();
     }
@@ -49,26 +45,6 @@ public final class ReleasePreparation {
                 throw Messages.OUTBOX_HELD.reason(store.run(), release.transferKind()).toException(error);
             }
             throw error;
-        }
-    }
-
-    /** If the login may not create them, one error has all the statements, so that a DBA is asked only once. */
-    private void createTables() {
-        Map<String, String> definitions = release.tables().definitions();
-        List<LeaseException> refusals = new ArrayList<>();
-        for (String name : List.of(DUE_TABLE, "leasehold_transfer", "leasehold_return")) {
-            if (!definitions.containsKey(name)) {
-                continue; // The test kit needs no tables.
-            }
-            try {
-                store.createTable(name, definitions.get(name));
-            } catch (LeaseException refusal) {
-                refusals.add(refusal);
-            }
-        }
-        if (!refusals.isEmpty()) {
-            String message = refusals.stream().map(Throwable::getMessage).collect(Collectors.joining("; "));
-            throw new LeaseException(message, refusals.get(0).getCause());
         }
     }
 

@@ -7,35 +7,24 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.regex.Pattern;
+import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.JobTable;
+import leasehold.internal.job.store.SharedSql;
 import leasehold.internal.money.TransferTables.Due;
 
 /** The queries that read all transfers of a period, by their keys. The test kit replaces them. */
 public class ReleasedTables {
+    private static final Pattern NUMBERED_PARAMETER = Pattern.compile("\\$(\\d)");
+
     /** The state of a transfer, and the amount that was sent or last tried. */
     public record Recorded(TransferState state, BigDecimal amount) {}
 
     /** Tells whether the tables exist, and this login may read them. */
     public boolean canRead(Connection connection) throws SQLException {
-        return canRead(connection, "leasehold_due") && canRead(connection, "leasehold_transfer");
-    }
-
-    /** On PostgreSQL this asks the catalog, because a failed statement would end the transaction. */
-    private static boolean canRead(Connection connection, String table) throws SQLException {
-        if (Dialect.of(connection) == Dialect.POSTGRESQL) {
-            String query = "SELECT 1 WHERE has_table_privilege(to_regclass(?), 'SELECT')";
-            return Dialect.value(connection, query, table) != null;
-        }
-        try {
-            Dialect.query(connection, "SELECT 1 FROM " + table + " LIMIT 0");
-            return true;
-        } catch (SQLException error) {
-            if (!JobTable.isMissing(error)) {
-                throw error;
-            }
-            return false;
-        }
+        return JobTable.canRead(connection, "leasehold_due") && JobTable.canRead(connection, "leasehold_transfer");
     }
 
     /** Returns the seal of the latest release, or null. */
@@ -56,6 +45,19 @@ public class ReleasedTables {
             records.put(row.get(0), new Recorded(state, new BigDecimal(row.get(2))));
         }
         return records;
+    }
+
+    /** Returns a query for each payee whose payment and booked differences do not add up to what is due. */
+    public Query differences(Connection connection, JobStore period, String seal, boolean onlyOverpaid)
+            throws SQLException {
+        List<String> values = List.of(period.run(), period.job(), period.periodName(), seal);
+        Object[] parameters = NUMBERED_PARAMETER.matcher(SharedSql.DIFFERENCES).results()
+                .map(number -> values.get(Integer.parseInt(number.group(1)) - 1))
+                .toArray();
+        String compared = NUMBERED_PARAMETER.matcher(SharedSql.DIFFERENCES).replaceAll("?");
+        String condition = onlyOverpaid ? "difference < 0" : "difference <> 0";
+        return new Query("SELECT payee, due, paid, booked FROM (" + compared + ") listed WHERE " + condition,
+                parameters);
     }
 
     static Map<String, BigDecimal> amountsByKey(List<Due> list) {

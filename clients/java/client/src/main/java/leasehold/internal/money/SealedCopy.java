@@ -44,6 +44,9 @@ record SealedCopy(Connection connection, TransferTables tables, JobStore sealedP
             }
         }
         addRecordedPayees();
+        if (!tables.readRecordedPayees(connection, run(), "").isEmpty()) {
+            ComparisonRow.ask(connection, sealedPeriod);
+        }
     }
 
     /** Release 0.6.0 may have sealed and copied a formula wrongly, so each attempt compares such a seal once. */

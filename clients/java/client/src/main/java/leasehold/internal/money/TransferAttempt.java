@@ -21,7 +21,11 @@ import leasehold.Transfer;
 import leasehold.TransferCancelledException;
 import leasehold.TransferRefusedException;
 import leasehold.internal.jdbc.OutboxTable;
+import leasehold.internal.job.books.AccountQuery;
+import leasehold.internal.job.books.AccountQuery.Account;
 import leasehold.internal.job.checks.PaidMarksCheck;
+import leasehold.internal.job.store.AccountTable;
+import leasehold.internal.job.store.BookTables;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
@@ -44,7 +48,6 @@ public final class TransferAttempt {
             TransferState.RETURNED, Messages.TRANSFER_RETURNED.of(),
             TransferState.UNDECIDED, Messages.TRANSFER_UNDECIDED.of(),
             TransferState.DISPUTED, Messages.TRANSFER_DISPUTED.of(),
-            TransferState.DIFFERS, Messages.TRANSFER_DIFFERS.of(),
             TransferState.HELD, Messages.TRANSFER_HELD.of(),
             TransferState.WITHHELD, Messages.TRANSFER_WITHHELD.of(),
             TransferState.DROPPED, Messages.TRANSFER_CANCELLED.of(),
@@ -67,6 +70,7 @@ public final class TransferAttempt {
     private TransferRow stored;
     private String seal;
     private ReleaseNote releaseNote;
+    private Account account = Account.NONE;
     private TransferDecision decision;
     private TransferStep step;
     /** This stays set if {@code hold} throws, which tells its error from one of the Sender's own statements. */
@@ -106,12 +110,15 @@ public final class TransferAttempt {
     }
 
     private TransferOutcome end() {
+        if (step.row() != null && decision.mayDiffer(step.row())) {
+            sealedPeriod.transactUnleased(connection -> ComparisonRow.ask(connection, sealedPeriod));
+        }
         TransferRow row = Objects.requireNonNullElse(step.row(), TransferRow.NONE);
         ObjectNode report = null;
         if (step.end() != TransferState.FAILED) {
             report = Objects.requireNonNullElse(stored, TransferRow.NONE).toReport();
-            report.put("difference", step.difference());
         }
+        boolean isStopped = decision.facts().coordinator().isStopped() || TransferRow.STOPPED.equals(row.verdict());
         String reason = REASONS.get(step.end());
         long delayS = 0;
         if (step.end() == TransferState.WAITING && step != TransferStep.ENQUEUE_AGAIN) {
@@ -119,7 +126,9 @@ public final class TransferAttempt {
             delayS = backoff(1, row.failures() - 1, DELAY_MAX_S);
         } else if (step.end() == TransferState.REFUSED && new BigDecimal(row.amount()).signum() < 0) {
             reason = Messages.AMOUNT_NEGATIVE.of();
-        } else if (step.end() == TransferState.DROPPED && decision.facts().coordinator().isStopped()) {
+        } else if (step.end() == TransferState.REFUSED && TransferRow.OTHER_ACCOUNT.equals(row.verdict())) {
+            reason = Messages.ACCOUNT_CHANGED.of();
+        } else if (step.end() == TransferState.DROPPED && isStopped) {
             reason = Messages.TRANSFER_STOPPED.of();
         }
         boolean isDue = step.row() != null;
@@ -173,7 +182,10 @@ public final class TransferAttempt {
         boolean isPayable = transfer.isAnythingDue() && row.state().bank != Bank.YES;
         String paidInOtherCurrency = isPayable ? findPaidInOtherCurrency(connection, transfer, currency) : null;
         var coordinator = new CoordinatorRecord(item.payload().path("transfer"));
-        var facts = new TransferFacts(transfer.due(), currency, isInOutbox, notices, paidInOtherCurrency, coordinator);
+        boolean mayBeSent = transfer.dueOrZero().signum() > 0 && (isPayable || transfer.hasNotices());
+        AccountMarks marks = plan.accountQuery() != null && mayBeSent ? readAccountMarks(connection, plan) : null;
+        var facts = new TransferFacts(transfer.due(), currency, isInOutbox, notices, paidInOtherCurrency, coordinator,
+                seal, BookTables.timestamp(sealedPeriod.hooks()), marks);
         decision = new TransferDecision(facts, bank, coordinator.isRetryAfter(row.fence()));
 
         if (row.fence() == 0 && row.currency() == null && key.contains("/")) {
@@ -191,6 +203,24 @@ public final class TransferAttempt {
         releaseNote = ReleaseNote.of(rows.get(noteRun));
         seal = Objects.toString(plan.seal(), "");
         return plan;
+    }
+
+    /** This also keeps the {@link #account}, so that the bank gets the one that was compared. */
+    private AccountMarks readAccountMarks(Connection connection, Plan plan) throws SQLException {
+        account = readAccount(connection, plan, key);
+        String payee = TransferNames.payeeOf(key, TransferNames.currencyOf(key, plan));
+        AccountTable noted = sealedPeriod.hooks().bookTables().accounts();
+        return new AccountMarks(noted.readMark(connection, sealedPeriod.run(), seal, payee), account.mark());
+    }
+
+    /** Returns the present account of a transfer's payee. It is empty if the seal declares none. */
+    static Account readAccount(Connection connection, Plan plan, String key) throws SQLException {
+        if (plan.accountQuery() == null) {
+            return Account.NONE;
+        }
+        String payee = TransferNames.payeeOf(key, TransferNames.currencyOf(key, plan));
+        Account present = new AccountQuery(plan.accountQuery()).read(connection, payee);
+        return Objects.requireNonNullElse(present, Account.NONE);
     }
 
     private BankMemory readBankMemory(Connection connection) throws SQLException {
@@ -374,6 +404,9 @@ public final class TransferAttempt {
     private void book() {
         sealedPeriod.transact(item, transaction -> {
             Connection connection = transaction.connection();
+            if (step.call() == Call.RETURNED) {
+                tables.keepReturned(connection, sealedPeriod.run(), key, decision.facts().time());
+            }
             write(connection, decision.rowAfterBooking(step));
             if (step.call() == Call.RECORD) {
                 options.recorder.record(connection, transfer(), step.row().receipt());
@@ -401,16 +434,17 @@ public final class TransferAttempt {
     }
 
     private Transfer transfer() {
-        return argumentOf(item.name(), step.row());
+        return argumentOf(item.name(), step.row(), account);
     }
 
     /** Returns the present payment as the application's functions see it. */
-    static Transfer argumentOf(String itemName, TransferRow row) {
+    static Transfer argumentOf(String itemName, TransferRow row, Account account) {
         var name = TransferNames.Name.parse(itemName);
         String reference = TransferNames.referenceOf(itemName, row.payment());
         String payee = TransferNames.payeeOf(name.key(), row.currency());
         String idempotencyKey = TransferNames.idempotencyKeyOf(reference, row.keyNumber());
-        return new Transfer(reference, name.period(), payee, new BigDecimal(row.amount()), idempotencyKey);
+        var amount = new BigDecimal(row.amount());
+        return new Transfer(reference, name.period(), payee, amount, idempotencyKey, account.number());
     }
 
     private void write(Connection connection, TransferRow next) throws SQLException {

@@ -3,17 +3,15 @@ package leasehold.internal.money;
 import static leasehold.internal.money.TransferStep.call;
 import static leasehold.internal.money.TransferStep.callForRepeat;
 import static leasehold.internal.money.TransferStep.end;
-import static leasehold.internal.money.TransferStep.endWithDifference;
 import static leasehold.internal.money.TransferStep.endWithoutWriting;
 import static leasehold.internal.money.TransferStep.recordAs;
 
 import java.math.BigDecimal;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
+import leasehold.internal.job.books.AccountQuery;
 import leasehold.internal.link.Wire;
 import leasehold.internal.money.TransferState.Bank;
-import leasehold.internal.money.TransferState.Verdict;
 import leasehold.internal.money.TransferStep.Call;
 import leasehold.internal.text.Messages;
 
@@ -48,7 +46,7 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
 
     /** Returns the step that follows from the record. */
     TransferStep begin(TransferRow stored) {
-        boolean isKnownHere = facts.due() != null || signOf(stored.amount()) != 0;
+        boolean isKnownHere = facts.due() != null || signOf(stored.amount()) != 0 || isStoppedEarly(stored);
         if (facts.coordinator().isReopened() && !facts.isInOutbox() && isKnownHere) {
             return TransferStep.ENQUEUE_AGAIN;
         }
@@ -62,7 +60,7 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
             return call(row, Call.RECORD);
         }
         if (row.state() == TransferState.SENT) {
-            return notice != null ? call(row, Call.RETURNED) : compareSent(row);
+            return notice != null ? call(row, Call.RETURNED) : end(row, TransferState.SENT);
         }
         if (row.state() == TransferState.DISPUTED) {
             return end(row, TransferState.DISPUTED);
@@ -120,7 +118,7 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
                 return notice;
             }
         }
-        boolean wentThroughBank = row.verdict() != Verdict.PAID_ELSEWHERE || isUpheld(row.payment() - 1);
+        boolean wentThroughBank = !TransferRow.PAID_ELSEWHERE.equals(row.verdict()) || isUpheld(row.payment() - 1);
         // All keys of a payment share its reference, so a notice may be about a key that the bank has refused.
         boolean mayMeanRefusedKey = row.keyNumber() != 0 && row.state().bank != Bank.YES;
         if (candidates.isEmpty() || !wentThroughBank || mayMeanRefusedKey) {
@@ -129,9 +127,18 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
         return candidates.get(0);
     }
 
+    /** Tells whether a transfer that ends with this record may have changed its period's differences. */
+    boolean mayDiffer(TransferRow row) {
+        boolean isPaidOtherwise = row.state() == TransferState.SENT && facts.due() != null && differsFromDue(row);
+        return row.payment() > 1 || isPaidOtherwise;
+    }
+
     /** Decides about a payment that the bank certainly does not have. */
     private TransferStep payIfDue(TransferRow stored) {
         String due = facts.due();
+        if (isStoppedEarly(stored)) {
+            return followEarlyStop(stored);
+        }
         if (stored.state() == TransferState.RETURNED && !isRetry) {
             return end(stored, TransferState.RETURNED);
         }
@@ -139,7 +146,7 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
             return endWithoutWriting(TransferState.WITHHELD);
         }
         if (signOf(due) == 0) {
-            return findDifference(stored, "0").orElse(endWithoutWriting(TransferState.SENT));
+            return endWithoutWriting(TransferState.SENT);
         }
         TransferRow row = stored.withAmount(due, facts.currency()).withReceipt(null);
         boolean isStopped = facts.coordinator().isStopped();
@@ -147,6 +154,9 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
         boolean needsRetry = stored.state() == TransferState.REFUSED && (signOf(stored.amount()) >= 0 || isStopped);
         if (needsRetry && !isRetry) { // The payee may have been paid by other means.
             return end(signOf(due) > 0 ? row : stored, TransferState.REFUSED);
+        }
+        if (facts.account() != null && isRetriedAfterBank(stored)) {
+            row = row.withAccount(facts.account().present());
         }
         if (signOf(due) < 0) {
             return refuseNegative(row);
@@ -156,14 +166,34 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
             row = row.withUnusedKey(row.keyNumber() + 1);
         }
         TransferRow unsent = row.withState(TransferState.UNSENT);
-        boolean isBookedInstead = isStopped && facts.coordinator().bookedDifference() != null;
-        if (facts.paidInOtherCurrency() != null || isBookedInstead) {
-            return findDifference(unsent, "0").orElse(end(unsent, TransferState.DROPPED));
-        }
         if (isStopped) {
             return end(unsent.withDetail(Messages.TRANSFER_STOPPED.of()), TransferState.DROPPED);
         }
+        if (facts.paidInOtherCurrency() != null) {
+            String detail = Messages.CURRENCY_MOVED.of(facts.paidInOtherCurrency());
+            return recordAs(row.withDetail(detail), TransferState.REFUSED);
+        }
         return call(row.state() == TransferState.HELD ? row : unsent, Call.HOLD);
+    }
+
+    /** leasectl has recorded the stop as a refusal. It stays one until the release, so that a restore keeps it. */
+    private TransferStep followEarlyStop(TransferRow stopped) {
+        if (isRetry) {
+            TransferRow unsent = stopped.withState(TransferState.UNSENT).withVerdict(null).withDetail(null);
+            TransferStep step = payIfDue(unsent);
+            return step.row() == null ? end(unsent, step.end()) : step;
+        }
+        if (facts.due() == null) {
+            return endWithoutWriting(TransferState.WITHHELD);
+        }
+        return end(stopped.withState(TransferState.UNSENT), TransferState.DROPPED);
+    }
+
+    /** An operator who retries what the bank has refused or returned expects a corrected account. */
+    private boolean isRetriedAfterBank(TransferRow row) {
+        boolean isRefusedByBank = row.state() == TransferState.REFUSED && row.stamp().sentAt() != null;
+        boolean hasBankDeclined = isRefusedByBank || row.state() == TransferState.RETURNED;
+        return isRetry && hasBankDeclined && !row.hasVerdictOnAccount();
     }
 
     /**
@@ -179,7 +209,8 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
         if (signOf(row.amount()) < 0) { // A restore may have marked it as begun before a Sender could refuse it.
             return refuseNegative(row);
         }
-        if (facts.paidInOtherCurrency() != null) {
+        boolean hasOtherAccount = facts.account() != null && facts.account().hasChangedSince(row);
+        if (facts.paidInOtherCurrency() != null || hasOtherAccount) {
             return recordAs(row, TransferState.UNDECIDED);
         }
         return callForRepeat(row, Call.HOLD);
@@ -198,14 +229,28 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
             // The state HELD would claim that the bank does not have the payment.
             return step.mayBeAtBank() ? end(held, TransferState.WAITING) : recordAs(held, TransferState.HELD);
         }
-        if (step.mayBeAtBank()) {
-            return callForRepeat(row, Call.SEND);
+        if (step.mayBeAtBank()) { // Without a lookup, the bank may have made the payment at the earlier request.
+            return callForRepeat(bank.hasLookup() ? row.withStamp(facts.stamp()) : row, Call.SEND);
+        }
+        AccountMarks account = facts.account();
+        if (account != null && !account.isAcceptedFor(row) && !account.isFirstAfterHold(row)) {
+            return refuseOtherAccount(row, account);
         }
         if (row.state() == TransferState.HELD) {
             row = row.withFailures(0).withDetail(null);
         }
-        TransferRow begun = row.withState(TransferState.BEGUN).withKeyedAt(bank.now());
+        if (row.hasVerdictOnAccount()) {
+            row = row.withVerdict(null).withDetail(null);
+        }
+        TransferRow begun = row.withState(TransferState.BEGUN).withKeyedAt(bank.now()).withStamp(facts.stamp());
         return call(begun, bank.hasLookup() ? Call.FIND : Call.SEND);
+    }
+
+    private static TransferStep refuseOtherAccount(TransferRow row, AccountMarks account) {
+        String detail = Messages.ACCOUNTS_COMPARED.of(
+                AccountQuery.endingOf(account.approved()), AccountQuery.endingOf(account.present()));
+        TransferRow refused = row.withVerdict(TransferRow.OTHER_ACCOUNT).withAccount(account.present());
+        return recordAs(refused.withDetail(detail), TransferState.REFUSED);
     }
 
     private TransferStep afterFind(TransferStep step, Answer answer, String receipt) {
@@ -214,7 +259,9 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
         boolean foundReturned = facts.notices().stream()
                 .anyMatch(notice -> notice.receipt().equals(receipt) && notice.payment() < row.payment());
         if (answer == Answer.OK && !foundReturned) {
-            return begin(row.confirmed(receipt));
+            // Unless an earlier attempt has begun it, the payment is older than this record, so nothing is known of it.
+            Stamp stamp = step.mayBeAtBank() ? row.stamp() : Stamp.UNKNOWN;
+            return begin(row.withStamp(stamp).confirmed(receipt));
         }
         return step.mayBeAtBank() ? repeatIfSafe(row, !foundReturned) : call(row, Call.SEND);
     }
@@ -262,55 +309,12 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
                     .withDetail(Wire.reason(detail, TransferTables.DETAIL_CHARACTERS));
         }
         if (next.state() == TransferState.DISPUTED || isUpheld(paid.payment())) {
-            return next.withReceipt(paid.receipt()); // The payment may stand.
+            return next.withReceipt(paid.receipt()).withStamp(paid.stamp()); // The payment may stand.
         }
         if (facts.due() != null && signOf(facts.due()) != 0) {
             return next.withAmount(facts.due(), paid.currency());
         }
         return next;
-    }
-
-    /** Ends the attempt at a transfer that is paid. Another due amount is listed for an operator, and never sent. */
-    private TransferStep compareSent(TransferRow row) {
-        if (facts.due() == null) {
-            return end(row, TransferState.SENT);
-        }
-        // A booked difference keeps a detail, which makes the next release enqueue the transfer for a new comparison.
-        String detail = differsFromDue(row) ? Messages.OTHER_AMOUNT_DUE.of(row.amount(), facts.due()) : null;
-        return findDifference(row, row.amount()).orElse(end(row.withDetail(detail), TransferState.SENT));
-    }
-
-    /** The result is empty if the payment and what an operator has booked for later periods add up to what is due. */
-    private Optional<TransferStep> findDifference(TransferRow row, String paid) {
-        BigDecimal difference = new BigDecimal(facts.due()).subtract(new BigDecimal(paid));
-        String booked = facts.coordinator().bookedDifference();
-        boolean mayHaveBeenListed =
-                row.detail() != null && (row.state() == TransferState.SENT || difference.signum() != 0);
-        if (booked == null && mayHaveBeenListed) {
-            booked = CoordinatorRecord.UNKNOWN; // An operator may have dismissed it in an earlier installation.
-        }
-        String total = difference.toPlainString();
-        String detail = describeAmounts(row, paid);
-        if (CoordinatorRecord.UNKNOWN.equals(booked)) {
-            detail = Messages.DIFFERENCE_PERHAPS_BOOKED.of(detail, total);
-        } else {
-            BigDecimal unbooked = difference.subtract(new BigDecimal(Objects.toString(booked, "0")));
-            if (unbooked.signum() == 0) {
-                return Optional.empty();
-            }
-            if (booked != null) {
-                detail = Messages.DIFFERENCE_PARTLY_BOOKED.of(detail, total, booked, unbooked.toPlainString());
-            }
-        }
-        return Optional.of(endWithDifference(row.withDetail(detail), total));
-    }
-
-    private String describeAmounts(TransferRow row, String paid) {
-        if (facts.paidInOtherCurrency() != null) {
-            String due = TransferNames.describeAmount(row.amount(), row.currency());
-            return Messages.OTHER_AMOUNT_DUE.of(facts.paidInOtherCurrency(), due);
-        }
-        return Messages.OTHER_AMOUNT_DUE.of(paid, facts.due());
     }
 
     private boolean differsFromDue(TransferRow row) {
@@ -319,6 +323,10 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
 
     private boolean isUpheld(int payment) {
         return ReturnNotice.isUpheld(payment, facts.notices());
+    }
+
+    private static boolean isStoppedEarly(TransferRow row) {
+        return TransferRow.STOPPED.equals(row.verdict());
     }
 
     private static TransferStep refuseNegative(TransferRow row) {

@@ -48,6 +48,11 @@ public final class TransferNames {
         return rest.matches() ? rest.group(1) : null;
     }
 
+    /** The currency is null or empty if the seal names none. */
+    public static String keyOf(String payee, String currency) {
+        return currency == null || currency.isEmpty() ? payee : payee + "/" + currency;
+    }
+
     /** Returns the currency in a key of the plan's seal, or null if that seal has no currencies. */
     static String currencyOf(String key, Plan plan) {
         return plan.hasCurrency() ? key.substring(key.lastIndexOf('/') + 1) : null;

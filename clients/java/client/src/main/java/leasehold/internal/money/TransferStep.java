@@ -8,9 +8,8 @@ package leasehold.internal.money;
  * @param call the function to call, or null at the end
  * @param end the state in which the attempt ends, or null for a call
  * @param mayBeAtBank whether an earlier attempt may have sent this payment
- * @param difference what is due less what was paid, if the transfer ends as {@code DIFFERS}
  */
-record TransferStep(TransferRow row, Call call, TransferState end, boolean mayBeAtBank, String difference) {
+record TransferStep(TransferRow row, Call call, TransferState end, boolean mayBeAtBank) {
     /** Puts the transfer into the outbox again, and leaves the rest to the attempt that follows. */
     static final TransferStep ENQUEUE_AGAIN = endWithoutWriting(TransferState.WAITING);
 
@@ -18,17 +17,17 @@ record TransferStep(TransferRow row, Call call, TransferState end, boolean mayBe
     enum Call { HOLD, FIND, SEND, RECORD, RETURNED }
 
     static TransferStep call(TransferRow row, Call call) {
-        return new TransferStep(row, call, null, false, null);
+        return new TransferStep(row, call, null, false);
     }
 
     /** Calls the function for a payment that an earlier attempt may have sent. */
     static TransferStep callForRepeat(TransferRow row, Call call) {
-        return new TransferStep(row, call, null, true, null);
+        return new TransferStep(row, call, null, true);
     }
 
     /** Stores the row as it is, and ends the attempt in that state. */
     static TransferStep end(TransferRow row, TransferState state) {
-        return new TransferStep(row, null, state, false, null);
+        return new TransferStep(row, null, state, false);
     }
 
     /** Ends the attempt in that state, and gives the record the same state. */
@@ -38,10 +37,6 @@ record TransferStep(TransferRow row, Call call, TransferState end, boolean mayBe
 
     static TransferStep endWithoutWriting(TransferState state) {
         return end(null, state);
-    }
-
-    static TransferStep endWithDifference(TransferRow row, String difference) {
-        return new TransferStep(row, null, TransferState.DIFFERS, false, difference);
     }
 
     /** Tells whether the call lets the application book a payment or its return. */

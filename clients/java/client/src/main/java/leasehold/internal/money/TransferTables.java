@@ -17,11 +17,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.jdbc.Inserts;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.job.seal.SealFaults;
 import leasehold.internal.job.store.JobTable;
+import leasehold.internal.job.store.SharedSql;
 import leasehold.internal.link.Wire;
-import leasehold.internal.money.TransferState.Verdict;
 import leasehold.internal.text.Messages;
 
 /**
@@ -35,7 +36,7 @@ public class TransferTables {
     static final int RECEIPT_CHARACTERS = 500;
     static final int DETAIL_CHARACTERS = 1000;
     private static final List<String> FIELDS = List.of("state", "amount", "fence", "key_number", "sends", "failures",
-            "receipt", "detail", "currency", "payment", "keyed_at", "verdict");
+            "receipt", "detail", "currency", "payment", "keyed_at", "verdict", "seal", "sent_at", "account");
     private static final String OF_COPY = " FROM leasehold_due WHERE run = ? AND seal = ?";
     private static final String READ = "SELECT t.*, (SELECT amount" + OF_COPY + " AND payee = ?) AS due "
             + "FROM (SELECT 1 AS one) one LEFT JOIN leasehold_transfer t ON t.run = ? AND t.payee = ?";
@@ -59,7 +60,7 @@ public class TransferTables {
 
     /** Returns the columns of each table, by the table's name. */
     public Map<String, String> definitions() {
-        return TransferColumns.BY_TABLE;
+        return SharedSql.COLUMNS;
     }
 
     /** Copies the query's payees and amounts. Returns a query that reads the copy. */
@@ -80,10 +81,10 @@ public class TransferTables {
         return Due.readAll(connection, query, run, seal, after);
     }
 
-    /** Returns the payees in that range who are paid and need nothing more, with the amounts that they have got. */
+    /** Returns the payees in that range who are paid, with the amounts that they have got. */
     public List<Due> readSent(Connection connection, String run, String first, String last) throws SQLException {
         String query = "SELECT payee, amount FROM leasehold_transfer WHERE run = ? AND payee BETWEEN ? AND ? "
-                + "AND state = 'sent' AND detail IS NULL";
+                + "AND state = 'sent'";
         return Due.readAll(connection, query, run, first, last);
     }
 
@@ -142,7 +143,7 @@ public class TransferTables {
                 return firstRowByName(query.executeQuery());
             }
         });
-        if (!values.containsKey("noticed")) {
+        if (!values.containsKey("account")) {
             throw Messages.RECORD_OUTDATED.reason("leasehold_transfer").toException();
         }
         TransferRow row = values.get("state") == null ? null : rowOf(values);
@@ -183,6 +184,14 @@ public class TransferTables {
         return JobTable.changeOneRow(connection, sql, values.toArray());
     }
 
+    /** Keeps the facts of the record's present payment, before the record goes on with the next one. */
+    public void keepReturned(Connection connection, String run, String payee, String time) throws SQLException {
+        String columns = "run, payee, payment, amount, receipt, verdict, resolved_by, seal, sent_at, account";
+        String insert = "INSERT INTO leasehold_returned (" + columns + ", returned_at) "
+                + "SELECT " + columns + ", ? FROM leasehold_transfer WHERE run = ? AND payee = ?";
+        Inserts.unlessPresent(connection, insert, "returned_at", time, run, payee);
+    }
+
     public List<ReturnNotice> readNotices(Connection connection, String run, String payee) throws SQLException {
         String query = "SELECT payment, receipt, reason, noticed_by, sequel FROM leasehold_return "
                 + "WHERE run = ? AND payee = ? ORDER BY payment, receipt";
@@ -214,12 +223,7 @@ public class TransferTables {
     public void addNotice(Connection connection, String run, String payee, ReturnNotice notice) throws SQLException {
         Dialect.query(connection, "UPDATE leasehold_transfer SET noticed = 1 WHERE run = ? AND payee = ?", run, payee);
         String insert = "INSERT INTO leasehold_return (run, payee, payment, receipt, reason) VALUES (?, ?, ?, ?, ?)";
-        String unlessPresent = switch (Dialect.of(connection)) {
-            case POSTGRESQL -> " ON CONFLICT DO NOTHING";
-            case MYSQL -> " ON DUPLICATE KEY UPDATE reason = reason";
-            case OTHER -> "";
-        };
-        Dialect.query(connection, insert + unlessPresent, run, payee, notice.payment(), notice.receipt(),
+        Inserts.unlessPresent(connection, insert, "reason", run, payee, notice.payment(), notice.receipt(),
                 notice.reason());
     }
 
@@ -238,12 +242,11 @@ public class TransferTables {
     private static List<Object> valuesOf(TransferRow row) {
         return Arrays.asList(row.state().text(), row.amount(), row.fence(), row.keyNumber(), row.sends(),
                 row.failures(), row.receipt(), row.detail(), row.currency(), row.payment(),
-                row.keyedAt(), row.verdictText());
+                row.keyedAt(), row.verdict(), row.stamp().seal(), row.stamp().sentAt(), row.stamp().account());
     }
 
     private static TransferRow rowOf(Map<String, String> values) {
         String keyedAt = values.get("keyed_at");
-        String verdict = values.get("verdict");
         return new TransferRow(
                 stateOf(values.get("state")),
                 values.get("amount"),
@@ -256,7 +259,8 @@ public class TransferTables {
                 values.get("currency"),
                 Integer.parseInt(values.get("payment")),
                 keyedAt == null ? null : Long.valueOf(keyedAt),
-                verdict == null ? null : Verdict.valueOf(verdict.toUpperCase(Locale.ROOT)));
+                values.get("verdict"),
+                new Stamp(values.get("seal"), values.get("sent_at"), values.get("account")));
     }
 
     private static TransferState stateOf(String text) {

@@ -33,6 +33,11 @@ public interface Reporter {
         return send(period, Wire.object());
     }
 
+    /** Ends the period's report of that finding, and leaves its other reports. */
+    default void takeBack(String period, Reason finding) {
+        send(period, Wire.object().put("reason", Wire.reason(finding.toString(), Wire.REASON_CHARACTERS)));
+    }
+
     /** Only logs a failure, for a caller whose own outcome matters more. The answer is then empty. */
     default JsonNode tryToReport(String period, Code code, String reason) {
         return tryToSend(period, dataOf(code, reason));

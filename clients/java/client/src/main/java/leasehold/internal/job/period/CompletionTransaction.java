@@ -10,6 +10,7 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 import leasehold.BasisChangedException;
 import leasehold.internal.basis.Query;
+import leasehold.internal.job.books.PeriodBooks;
 import leasehold.internal.job.checks.ContradictionCheck;
 import leasehold.internal.job.checks.PaidMarksCheck;
 import leasehold.internal.job.checks.Readiness;
@@ -73,11 +74,22 @@ final class CompletionTransaction {
         Map<String, Long> counts = countOutput(connection);
         checkEarlierJob(connection);
         // The seal comes before the checks and totals, so that it covers no edit that they have missed.
-        Plan plan = spec.hasSeal() ? seal(connection) : record.plan();
+        SealedRows sealed = null;
+        Plan plan = record.plan();
+        if (spec.hasSeal()) {
+            sealed = new SealedRows(connection, store.run(), spec.result().sealColumns(), spec.output(), null);
+            plan = seal(sealed);
+        }
         refuseUnlessFinishing();
         for (int index = 0; index < work.checks.size(); index++) { // A check may declare further checks.
             facts.note(Fact.REFUTED, work.checks.get(index).findFailure());
             refuseUnlessFinishing();
+        }
+        // The books come after the checks, so that a period which fails them takes no entry.
+        if (spec.hasSeal() && plan.sealFault() == null) {
+            var books = new PeriodBooks(connection, store);
+            plan = books.close(plan, sealed, spec.result().minimums(), spec.result().accountQuery());
+            logFault(plan.sealFault());
         }
         Map<String, BigDecimal> totals = work.totals.compute();
         transaction.flush();
@@ -126,16 +138,19 @@ final class CompletionTransaction {
     }
 
     /** A fault of the sealed list stops only the release, because the rows themselves may be right. */
-    private Plan seal(Connection connection) throws SQLException {
-        var rows = new SealedRows(connection, store.run(), spec.result().sealColumns(), spec.output());
+    private Plan seal(SealedRows rows) throws SQLException {
         String fault = SealFaults.find(rows);
         if (fault == null) {
             fault = SealFaults.findUnpayable(rows, spec.basis().exemptTables());
         }
+        logFault(fault);
+        return record.plan().withCheckedSeal(rows.digest(rows.amounts()), fault);
+    }
+
+    private void logFault(String fault) {
         if (fault != null) {
             Link.LOG.error(Messages.UNSENDABLE.of(work.run() + " cannot be released, because it", fault));
         }
-        return record.plan().withCheckedSeal(rows.digest(rows.amounts()), fault);
     }
 
     private Plan addDoubts(Connection connection, Plan plan, List<Reason> ofAttempt) throws SQLException {

@@ -12,6 +12,7 @@ import leasehold.HeldException;
 import leasehold.JobOutcome;
 import leasehold.LeaseException;
 import leasehold.Run;
+import leasehold.internal.job.books.PeriodBooks;
 import leasehold.internal.job.checks.PeriodFormatCheck;
 import leasehold.internal.job.checks.Readiness;
 import leasehold.internal.job.checks.Reporter;
@@ -81,6 +82,9 @@ public record PeriodCall(JobStore store, JobSpec spec, Reporter reporter, Shutdo
             if (outcome != null) {
                 return outcome;
             }
+            if (spec.declaresBooks()) {
+                store.createTables(store.hooks().bookTables().definitions());
+            }
             String database = DatabaseIdentity.find(store);
             PeriodAttempt attempt;
             try {
@@ -137,7 +141,7 @@ public record PeriodCall(JobStore store, JobSpec spec, Reporter reporter, Shutdo
     private JobOutcome announce() {
         JsonNode answer = reporter.reportNoObstacle(periodName());
         if (Reporter.isCancelled(answer)) {
-            return JobOutcome.STOPPED;
+            return outcomeOfCancelled(answer);
         }
         if (answer.has("time") && spec.hasCalendar()) {
             return awaitDueTime(OffsetDateTime.parse(answer.get("time").asText()));
@@ -219,8 +223,17 @@ public record PeriodCall(JobStore store, JobSpec spec, Reporter reporter, Shutdo
         return reporter.tryToReport(periodName(), Reporter.Code.WAITING, reason);
     }
 
-    private static JobOutcome outcomeOfWaiting(JsonNode answer) {
-        return Reporter.isCancelled(answer) ? JobOutcome.STOPPED : JobOutcome.NOT_READY;
+    private JobOutcome outcomeOfWaiting(JsonNode answer) {
+        return Reporter.isCancelled(answer) ? outcomeOfCancelled(answer) : JobOutcome.NOT_READY;
+    }
+
+    /** An abandoned period pays nobody, so it gives back the balances and the entries that it has taken. */
+    private JobOutcome outcomeOfCancelled(JsonNode answer) {
+        if (answer.path("code").asText().equals("abandoned")) {
+            JobStore sealedPeriod = spec.isRelease() ? store.ofRun(spec.earlierRun()) : store;
+            store.transactUnleased(connection -> new PeriodBooks(connection, sealedPeriod).giveBack());
+        }
+        return JobOutcome.STOPPED;
     }
 
     private boolean isStopped(JsonNode refusal) {

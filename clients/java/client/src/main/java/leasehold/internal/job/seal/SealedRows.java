@@ -37,12 +37,19 @@ public final class SealedRows {
     private final Dialect dialect;
     private final String run;
     private final Output output;
+    private final Query statement;
     /** These two answers are null until the server has been asked. */
     private Boolean isAggregate;
     private String listing;
 
-    /** The run is the period's, as {@code kind/job/period}. */
-    public SealedRows(Connection connection, String run, SealColumns columns, Output output) throws SQLException {
+    /**
+     * The run is the period's, as {@code kind/job/period}.
+     *
+     * @param statement the query for what the period's statement pays, or null if the output alone says that
+     */
+    public SealedRows(Connection connection, String run, SealColumns columns, Output output, Query statement)
+            throws SQLException {
+        this.statement = statement;
         this.connection = connection;
         this.run = run;
         this.output = output;
@@ -163,7 +170,7 @@ public final class SealedRows {
 
     /** Returns the query for the sealed list, which has each key with its amount. */
     public Query amounts() throws SQLException {
-        return queryOf(listing());
+        return statement != null ? statement : queryOf(listing());
     }
 
     /** Returns a query for all columns of one transfer's rows. */
@@ -176,6 +183,18 @@ public final class SealedRows {
 
     /** Computes the seal. The query is {@link #amounts}, or one that reads a copy of its result. */
     public String digest(Query amounts) throws SQLException {
+        if (statement == null) {
+            return digestOfOutput(amounts);
+        }
+        return digestWithStatement(digestOfOutput(queryOf(listing())), amounts);
+    }
+
+    /** The seal of a period with a statement covers both what was earned and what leaves. */
+    public String digestWithStatement(String digestOfOutput, Query payable) throws SQLException {
+        return Digests.hash(digestOfOutput + "\n" + payable.read(connection));
+    }
+
+    private String digestOfOutput(Query amounts) throws SQLException {
         List<String> lines = new ArrayList<>(List.of(run, amounts.read(connection)));
         if (!also.isEmpty()) {
             String columns = also.stream().map(this::expressionOf).collect(Collectors.joining(", "));

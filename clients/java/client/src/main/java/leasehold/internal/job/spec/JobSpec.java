@@ -6,6 +6,7 @@ import java.util.function.BooleanSupplier;
 import leasehold.internal.basis.FastDigest;
 import leasehold.internal.job.calendar.PeriodSpan;
 import leasehold.internal.job.output.Output;
+import leasehold.internal.job.seal.Minimums;
 import leasehold.internal.job.seal.SealColumns;
 
 /**
@@ -32,8 +33,11 @@ public record JobSpec(String kind, int version, List<String> builds, Schedule sc
      * What the period produces.
      *
      * @param sealColumns null if the job has no seal
+     * @param minimums null if the seal declares none
+     * @param accountQuery null if the seal declares none
      */
-    public record Result(Output output, boolean allowsEmpty, SealColumns sealColumns) {}
+    public record Result(Output output, boolean allowsEmpty, SealColumns sealColumns, Minimums minimums,
+            String accountQuery) {}
 
     public PeriodSpan period() {
         return schedule.period;
@@ -57,6 +61,10 @@ public record JobSpec(String kind, int version, List<String> builds, Schedule sc
 
     public boolean hasSeal() {
         return result.sealColumns != null;
+    }
+
+    public boolean declaresBooks() {
+        return result.minimums != null || result.accountQuery != null;
     }
 
     public boolean isRelease() {

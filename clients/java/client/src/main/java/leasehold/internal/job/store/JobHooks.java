@@ -21,6 +21,10 @@ public interface JobHooks {
         return new OutboxTable();
     }
 
+    default BookTables bookTables() {
+        return BookTables.IN_DATABASE;
+    }
+
     RedoCheck redoCheck();
 
     /** Returns the time that decides which periods are due. */

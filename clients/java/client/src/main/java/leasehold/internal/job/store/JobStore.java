@@ -2,9 +2,12 @@ package leasehold.internal.job.store;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Collectors;
 import javax.sql.DataSource;
 import leasehold.Lease;
 import leasehold.LeaseException;
@@ -133,6 +136,25 @@ public record JobStore(JobHooks hooks, JobTable table, Transactions transactions
         return rows.isEmpty() ? null : rows;
     }
 
+    /**
+     * Creates the missing tables, whose columns the map has by name. If the login may not create them, one error has
+     * all the statements, so that a DBA is asked only once.
+     */
+    public void createTables(Map<String, String> definitions) {
+        List<LeaseException> refusals = new ArrayList<>();
+        new TreeMap<>(definitions).forEach((name, columns) -> {
+            try {
+                createTable(name, columns);
+            } catch (LeaseException refusal) {
+                refusals.add(refusal);
+            }
+        });
+        if (!refusals.isEmpty()) {
+            String message = refusals.stream().map(Throwable::getMessage).collect(Collectors.joining("; "));
+            throw new LeaseException(message, refusals.get(0).getCause());
+        }
+    }
+
     /** Creates the table unless it exists. */
     public void createTable(String name, String columns) {
         try {
@@ -179,6 +201,12 @@ public record JobStore(JobHooks hooks, JobTable table, Transactions transactions
             }
             return null;
         }
+    }
+
+    /** Returns this period's plan as an open transaction sees it, or null unless the period has finished. */
+    public Plan readFinishedPlan(Connection connection) throws SQLException {
+        JobRow row = table.exists(connection) ? readPeriod(connection) : null;
+        return row != null && row.is(RowState.Period.FINISHED) ? Plan.of(row) : null;
     }
 
     /** Tells whether a restore has replaced every table but leasehold_job since the period's last attempt. */

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.jdbc.Inserts;
 import leasehold.internal.jdbc.Interceptor;
 
 /** The statements on leasehold_job, which job-record.md describes. The test kit keeps the rows in memory. */
@@ -34,6 +35,11 @@ public class JobTable {
     private static final String IS_LEFT_OVER = " AND own_table = a.own AND newest_table < a.oldest";
     private static final Set<String> MISSING = Set.of("42P01", "42501", "42S02", "42S04");
     private static final int MYSQL_DENIED = 1142;
+
+    /** Tells whether the table exists, and this login may read it. */
+    public boolean exists(Connection connection) throws SQLException {
+        return canRead(connection, NAME);
+    }
 
     /** Returns the rows of a run, by part. */
     public Map<String, JobRow> read(Connection connection, String run) throws SQLException {
@@ -84,6 +90,22 @@ public class JobTable {
         String sql = "INSERT INTO " + NAME + " (run, part, fence, commits, state, last_position, basis) "
                 + "VALUES (?, ?, ?, ?, ?, ?, ?)";
         changeOneRow(connection, sql, run, part, row.fence(), row.commits(), row.state(), row.position(), row.basis());
+    }
+
+    /** Inserts a row without its text columns, unless the run has that part. */
+    public void insertIfAbsent(Connection connection, String run, String part, JobRow row) throws SQLException {
+        String sql = "INSERT INTO " + NAME + " (run, part, fence, commits, state) VALUES (?, ?, ?, ?, ?)";
+        Inserts.unlessPresent(connection, sql, "run", run, part, row.fence(), row.commits(), row.state());
+    }
+
+    /** Adds one to the row's commits, whatever they are. */
+    public void countCommit(Connection connection, String run, String part) throws SQLException {
+        changeOneRow(connection, "UPDATE " + NAME + " SET commits = commits + 1" + WHERE, run, part);
+    }
+
+    /** Changes only the row's position. */
+    public void writePosition(Connection connection, String run, String part, String position) throws SQLException {
+        changeOneRow(connection, "UPDATE " + NAME + " SET last_position = ?" + WHERE, position, run, part);
     }
 
     /** Returns false unless the row still has the fence and the number of commits of {@code last}. */
@@ -170,6 +192,23 @@ public class JobTable {
         boolean isMysql = dialect == Dialect.MYSQL;
         return "CREATE TABLE IF NOT EXISTS " + name + " (" + columns.formatted(isMysql ? "medium" : "") + ")"
                 + (isMysql ? " ENGINE = InnoDB COLLATE = utf8mb4_bin" : "");
+    }
+
+    /** On PostgreSQL this asks the catalog, because a failed statement would end the transaction. */
+    public static boolean canRead(Connection connection, String table) throws SQLException {
+        if (Dialect.of(connection) == Dialect.POSTGRESQL) {
+            String query = "SELECT 1 WHERE has_table_privilege(to_regclass(?), 'SELECT')";
+            return Dialect.value(connection, query, table) != null;
+        }
+        try {
+            Dialect.query(connection, "SELECT 1 FROM " + table + " LIMIT 0");
+            return true;
+        } catch (SQLException error) {
+            if (!isMissing(error)) {
+                throw error;
+            }
+            return false;
+        }
     }
 
     /** Tells whether the error says that a table does not exist, or is hidden from this login. */

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import leasehold.PeriodResult;
+import leasehold.internal.basis.Query;
 import leasehold.internal.job.calendar.PeriodSpan;
 import leasehold.internal.job.output.Output;
 import leasehold.internal.job.seal.SealColumns;
@@ -72,6 +73,7 @@ public final class Plan {
     public Plan withSpec(JobSpec spec, String fences) {
         ObjectNode next = json.deepCopy();
         next.remove(List.of("output", "after", "sealing", "seal", "seal_checked", "unsendable", "older_version"));
+        next.remove(List.of("statement", "accounts"));
         next.put("since", Long.parseLong(firstOf(fences)));
         next.put("version", spec.version());
         if (spec.output().isDeclared()) {
@@ -130,7 +132,11 @@ public final class Plan {
 
     /** Returns the rows that the seal covers, in the connection's open transaction. */
     public SealedRows sealedRows(Connection connection, JobStore period) throws SQLException {
-        return new SealedRows(connection, period.run(), sealColumns(), output(period.periodName()));
+        Query statement = null;
+        if (hasStatement()) {
+            statement = period.hooks().bookTables().statements().payable(connection, period.run());
+        }
+        return new SealedRows(connection, period.run(), sealColumns(), output(period.periodName()), statement);
     }
 
     // The following fields record what has happened during the work.
@@ -291,6 +297,24 @@ public final class Plan {
     public Plan withCheckedSeal(String seal, String fault) {
         Plan sealed = with("seal", seal).with("seal_checked", true);
         return fault == null ? sealed : sealed.with("unsendable", fault);
+    }
+
+    /** Tells whether the sealed amounts are those of leasehold_statement, and not of the output alone. */
+    public boolean hasStatement() {
+        return json.path("statement").asBoolean();
+    }
+
+    public Plan withStatement() {
+        return with("statement", true);
+    }
+
+    /** Returns the query for the payees' accounts, or null if the seal declares none. */
+    public String accountQuery() {
+        return json.path("accounts").textValue();
+    }
+
+    public Plan withAccountQuery(String query) {
+        return with("accounts", query);
     }
 
     /** Returns the report that a redo has discarded what a Sender wrote into the output, or null. */

@@ -1,0 +1,87 @@
+package leasehold.internal.job.books;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.regex.Pattern;
+import leasehold.internal.basis.Query;
+import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.jdbc.UntypedText;
+import leasehold.internal.job.store.SharedSql;
+import leasehold.internal.text.Messages;
+
+/**
+ * The application's query for its payees' accounts, which has the columns payee and account.
+ *
+ * <p>Leasehold stores no account, but only its <i>mark</i>: a digest, followed by the last four characters. The mark is
+ * empty if the payee has no account.
+ */
+public record AccountQuery(String sql) {
+    private static final int DIGEST_CHARACTERS = 16;
+    private static final Pattern FORM = Pattern.compile("(?is)select\\b.*\\bpayee\\b");
+    private static final String MARK_H2 = "CASE WHEN CAST(account AS VARCHAR) <> '' THEN "
+            + "LEFT(RAWTOHEX(HASH('SHA-256', STRINGTOUTF8(CONCAT(payee, '/', account)))), " + DIGEST_CHARACTERS + ") "
+            + "|| RIGHT(CAST(account AS VARCHAR), 4) ELSE '' END";
+
+    /** A payee's present account. The number may be null. */
+    public record Account(String number, String mark) {
+        public static final Account NONE = new Account(null, "");
+    }
+
+    /** Checks a seal's option {@code account}, and returns it in a form that can be a subquery. */
+    public static String check(String option) {
+        if (!FORM.matcher(option).find()) {
+            throw new IllegalArgumentException(Messages.ACCOUNT_QUERY_INVALID.of());
+        }
+        return option.strip().replaceFirst(";\\z", "");
+    }
+
+    /** Returns the account's last characters, which a person may read. */
+    public static String endingOf(String mark) {
+        return mark.substring(Math.min(DIGEST_CHARACTERS, mark.length()));
+    }
+
+    /** Returns null unless the query has exactly one row for the payee. */
+    public Account read(Connection connection, String payee) throws SQLException {
+        Dialect dialect = Dialect.of(connection);
+        String columns = asText("payee", dialect) + ", " + asText("account", dialect) + ", " + markOf(dialect);
+        // An untyped parameter takes the column's type, so PostgreSQL uses the index of a numeric id.
+        Object parameter = dialect == Dialect.POSTGRESQL ? new UntypedText(payee) : payee;
+        List<Account> found = Dialect.query(connection, "SELECT " + columns + from() + " WHERE payee = ?", parameter)
+                .stream()
+                .filter(row -> payee.equals(row.get(0))) // The server may compare loosely.
+                .map(row -> new Account(row.get(1), row.get(2)))
+                .toList();
+        return found.size() == 1 ? found.get(0) : null;
+    }
+
+    /** Returns a query for the accounts of a sealed list's payees, with the columns marked_payee and mark. */
+    Query marksOf(Connection connection, Query list, boolean hasCurrency) throws SQLException {
+        Dialect dialect = Dialect.of(connection);
+        String payee = asText("payee", dialect);
+        String listedPayee = hasCurrency ? "REGEXP_REPLACE(sealed_payee, '/[^/]*$', '')" : "sealed_payee";
+        String listed = "SELECT " + asText(listedPayee, dialect) + " FROM (" + list.sql() + ") listed";
+        String columns = payee + " AS marked_payee, " + markOf(dialect) + " AS mark";
+        return new Query("SELECT " + columns + from() + " WHERE " + payee + " IN (" + listed + ")", list.parameters());
+    }
+
+    /** The line break ends any comment in the application's SQL. */
+    private String from() {
+        return " FROM (" + sql + "\n) declared";
+    }
+
+    private static String asText(String value, Dialect dialect) {
+        if (dialect == Dialect.MYSQL) {
+            return "CAST(" + value + " AS CHAR(200) CHARACTER SET utf8mb4) COLLATE utf8mb4_bin";
+        }
+        return "CAST(" + value + " AS VARCHAR)";
+    }
+
+    private static String markOf(Dialect dialect) {
+        return switch (dialect) {
+            case POSTGRESQL -> SharedSql.ACCOUNT_MARK;
+            case MYSQL -> SharedSql.ACCOUNT_MARK_MYSQL;
+            case OTHER -> MARK_H2;
+        };
+    }
+}

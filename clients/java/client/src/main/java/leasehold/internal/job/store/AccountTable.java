@@ -1,0 +1,44 @@
+package leasehold.internal.job.store;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Objects;
+import leasehold.internal.basis.Query;
+import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.jdbc.Inserts;
+
+/**
+ * The statements on leasehold_approval and leasehold_account, which say who has approved a seal, and for which
+ * accounts. The test kit keeps the rows in memory.
+ */
+public class AccountTable {
+    private static final String OF_SEAL = " WHERE run = ? AND seal = ?";
+
+    public boolean hasApproval(Connection connection, String run, String seal) throws SQLException {
+        return Dialect.value(connection, "SELECT 1 FROM leasehold_approval" + OF_SEAL, run, seal) != null;
+    }
+
+    /** The first approval of a seal stays. */
+    public void addApproval(Connection connection, String run, String seal, String approver, String time)
+            throws SQLException {
+        String insert = "INSERT INTO leasehold_approval (run, seal, approver, approved_at) VALUES (?, ?, ?, ?)";
+        Inserts.unlessPresent(connection, insert, "run", run, seal, approver, time);
+    }
+
+    public boolean hasMarks(Connection connection, String run, String seal) throws SQLException {
+        return Dialect.value(connection, "SELECT 1 FROM leasehold_account" + OF_SEAL + " LIMIT 1", run, seal) != null;
+    }
+
+    /** The mark is empty if the payee had no account. */
+    public String readMark(Connection connection, String run, String seal, String payee) throws SQLException {
+        String query = "SELECT account FROM leasehold_account" + OF_SEAL + " AND payee = ?";
+        return Objects.toString(Dialect.value(connection, query, run, seal, payee), "");
+    }
+
+    /** Stores the query's payees and marks in place of the seal's earlier ones. */
+    public void replaceMarks(Connection connection, String run, String seal, Query marks) throws SQLException {
+        Dialect.query(connection, "DELETE FROM leasehold_account" + OF_SEAL, run, seal);
+        Dialect.query(connection, "INSERT INTO leasehold_account (run, seal, payee, account) "
+                + "SELECT ?, ?, marked.* FROM (" + marks.sql() + ") marked", marks.parametersAfter(run, seal));
+    }
+}

@@ -1,0 +1,47 @@
+package leasehold;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.HashMap;
+import java.util.Map;
+import leasehold.internal.basis.Query;
+import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.job.store.AccountTable;
+
+/** Takes the place of leasehold_approval and leasehold_account. No two runs have the same seal. */
+final class MemoryAccounts extends AccountTable {
+    private final MemoryRows.Table<String> approversByRun;
+    private final MemoryRows.Table<String> marksBySeal;
+
+    MemoryAccounts(MemoryRows rows) {
+        approversByRun = rows.newTable();
+        marksBySeal = rows.newTable();
+    }
+
+    @Override
+    public boolean hasApproval(Connection connection, String run, String seal) {
+        return approversByRun.of(run).containsKey(seal);
+    }
+
+    @Override
+    public void addApproval(Connection connection, String run, String seal, String approver, String time) {
+        approversByRun.put(run, seal, approver);
+    }
+
+    @Override
+    public boolean hasMarks(Connection connection, String run, String seal) {
+        return !marksBySeal.of(seal).isEmpty();
+    }
+
+    @Override
+    public String readMark(Connection connection, String run, String seal, String payee) {
+        return marksBySeal.of(seal).getOrDefault(payee, "");
+    }
+
+    @Override
+    public void replaceMarks(Connection connection, String run, String seal, Query marks) throws SQLException {
+        Map<String, String> byPayee = new HashMap<>();
+        Dialect.query(connection, marks.sql(), marks.parameters()).forEach(row -> byPayee.put(row.get(0), row.get(1)));
+        marksBySeal.replaceAll(seal, byPayee);
+    }
+}
