@@ -119,7 +119,7 @@ class ApprovalPageTest {
             assertThat(ask("ann", get(PAGE + "&download=" + seal)).getStatus()).isEqualTo(200);
             assertThat(page.isApproved(result)).isFalse();
 
-            jdbc.update("UPDATE seller SET account = 'new'"); // The approval covers the account as it is then.
+            jdbc.update("UPDATE seller SET account = 'new'; COMMIT"); // The approval covers this one.
             for (int click = 0; click < 2; click++) {
                 assertThat(ask("ann", form(token, seal)).getStatus()).isEqualTo(303);
             }

@@ -244,8 +244,9 @@ class ReleasesTest {
         payroll.kit.dismissDoubts(Payroll.KIND, "pay/" + Payroll.JUNE);
         assertEquals("NOT_READY", payroll.release(result -> result.seal().equals(first)));
         assertSends("gone=3 late=40 more=2 new=5 same=1");
-        assertEquals(List.of("dead", "dead", "finished"), Stream.of("more", "gone", "same")
+        assertEquals(List.of("finished", "finished", "finished"), Stream.of("more", "gone", "same")
                 .map(payee -> payroll.kit.state("transfers", Payroll.RUN + "/" + payee)).toList());
+        assertTrue(payroll.kit.report(Payroll.KIND, Payroll.NAME).contains("for 2 of its payees"));
     }
 
     /** tests/clients/jobs/test_job_digests.py shows when a job records that code. */

@@ -5,7 +5,6 @@ import static leasehold.Payroll.KIND;
 import static leasehold.Payroll.RUN;
 import static leasehold.Refusals.assertContains;
 import static leasehold.Refusals.assertFinding;
-import static leasehold.RuleTables.words;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;

@@ -304,7 +304,8 @@ class TransfersTest {
                 choose.apply(Map.of("same", "r-notice", "own", "r-own"), null), payment,
                 choose.apply(Map.of("young", now - 60, "old", now - KEYS_LAST.toSeconds() / 2 - 60,
                         "future", now + 3600), null),
-                choose.apply(Map.of("elsewhere", "paid_elsewhere", "upheld", "paid_elsewhere", "early", "stopped"), null),
+                choose.apply(Map.of("elsewhere", "paid_elsewhere", "upheld", "paid_elsewhere", "early", "stopped"),
+                        null),
                 isNoticed || payment == 2 ? 1 : 0);
         String notice = "INSERT INTO leasehold_return VALUES (?, 'ann', ?, ?, 'closed', ?, ?)";
         if (payment == 2) {
