@@ -44,7 +44,9 @@ public record AccountQuery(String sql) {
     /** Returns null unless the query has exactly one row for the payee. */
     public Account read(Connection connection, String payee) throws SQLException {
         Dialect dialect = Dialect.of(connection);
-        String columns = asText("payee", dialect) + ", " + asText("account", dialect) + ", " + markOf(dialect);
+        String account = dialect == Dialect.MYSQL ? "CAST(account AS CHAR CHARACTER SET utf8mb4)"
+                : "CAST(account AS VARCHAR)";
+        String columns = payeeText("payee", dialect) + ", " + account + ", " + markOf(dialect);
         // An untyped parameter takes the column's type, so PostgreSQL uses the index of a numeric id.
         Object parameter = dialect == Dialect.POSTGRESQL ? new UntypedText(payee) : payee;
         List<Account> found = Dialect.query(connection, "SELECT " + columns + from() + " WHERE payee = ?", parameter)
@@ -58,9 +60,9 @@ public record AccountQuery(String sql) {
     /** Returns a query for the accounts of a sealed list's payees, with the columns marked_payee and mark. */
     Query marksOf(Connection connection, Query list, boolean hasCurrency) throws SQLException {
         Dialect dialect = Dialect.of(connection);
-        String payee = asText("payee", dialect);
+        String payee = payeeText("payee", dialect);
         String listedPayee = hasCurrency ? "REGEXP_REPLACE(sealed_payee, '/[^/]*$', '')" : "sealed_payee";
-        String listed = "SELECT " + asText(listedPayee, dialect) + " FROM (" + list.sql() + ") listed";
+        String listed = "SELECT " + payeeText(listedPayee, dialect) + " FROM (" + list.sql() + ") listed";
         String columns = payee + " AS marked_payee, " + markOf(dialect) + " AS mark";
         return new Query("SELECT " + columns + from() + " WHERE " + payee + " IN (" + listed + ")", list.parameters());
     }
@@ -70,7 +72,8 @@ public record AccountQuery(String sql) {
         return " FROM (" + sql + "\n) declared";
     }
 
-    private static String asText(String value, Dialect dialect) {
+    /** Without a length, MySQL makes no index for a subquery of payees. */
+    private static String payeeText(String value, Dialect dialect) {
         if (dialect == Dialect.MYSQL) {
             return "CAST(" + value + " AS CHAR(200) CHARACTER SET utf8mb4) COLLATE utf8mb4_bin";
         }

@@ -39,6 +39,7 @@ final class StatementWriter {
     private final EntryTable entries;
     private final StatementTable statements;
     private final StatementChain chain;
+    private final boolean isReleased;
     private final boolean isRedo;
     private final boolean hasSuccessor;
     /** This run's statement says what is brought: the previous period's, or in a redo this period's former one. */
@@ -59,7 +60,9 @@ final class StatementWriter {
         chain = new StatementChain(connection, store);
 
         boolean isLast = period.equals(chain.lastPeriod());
-        isRedo = isLast || statements.exists(connection, store.run());
+        isReleased = store.ofReleaseNote().readPeriod(connection) != null;
+        // A period that was released before the job had books takes over no balance, as if it had brought none.
+        isRedo = isLast || isReleased || statements.exists(connection, store.run());
         hasSuccessor = isRedo && !isLast;
         String previousRun = job + "/" + Objects.toString(chain.lastPeriod(), "");
         sourceRun = isRedo ? store.run().replaceFirst("/", "/~former/") : previousRun;
@@ -75,7 +78,6 @@ final class StatementWriter {
             statements.insertEarned(connection, store.run(), earned);
             reverseCorrections();
         }
-        boolean isReleased = store.ofReleaseNote().readPeriod(connection) != null;
         if (!isReleased) { // A paid payee would not get a further entry.
             entries.takeOpen(connection, job, period);
         }
