@@ -39,9 +39,12 @@ final class MemoryAccounts extends AccountTable {
     }
 
     @Override
-    public void replaceMarks(Connection connection, String run, String seal, Query marks) throws SQLException {
+    public String replaceMarks(Connection connection, String run, String seal, Query marks) throws SQLException {
         Map<String, String> byPayee = new HashMap<>();
         Dialect.query(connection, marks.sql(), marks.parameters()).forEach(row -> byPayee.put(row.get(0), row.get(1)));
-        marksBySeal.replaceAll(seal, byPayee);
+        String repeated = byPayee.keySet().stream()
+                .filter(payee -> byPayee.get(payee).equals(REPEATED)).findAny().orElse(null);
+        marksBySeal.replaceAll(seal, repeated == null ? byPayee : Map.of());
+        return repeated;
     }
 }

@@ -7,6 +7,7 @@ import java.util.regex.Pattern;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.UntypedText;
+import leasehold.internal.job.store.AccountTable;
 import leasehold.internal.job.store.SharedSql;
 import leasehold.internal.text.Messages;
 
@@ -57,14 +58,20 @@ public record AccountQuery(String sql) {
         return found.size() == 1 ? found.get(0) : null;
     }
 
-    /** Returns a query for the accounts of a sealed list's payees, with the columns marked_payee and mark. */
+    /**
+     * Returns a query for each payee of a sealed list who has an account, with the account's mark. A join would be
+     * quadratic while the server has no statistics for the period, so the list and the accounts are grouped together.
+     */
     Query marksOf(Connection connection, Query list, boolean hasCurrency) throws SQLException {
         Dialect dialect = Dialect.of(connection);
-        String payee = payeeText("payee", dialect);
         String listedPayee = hasCurrency ? "REGEXP_REPLACE(sealed_payee, '/[^/]*$', '')" : "sealed_payee";
-        String listed = "SELECT " + payeeText(listedPayee, dialect) + " FROM (" + list.sql() + ") listed";
-        String columns = payee + " AS marked_payee, " + markOf(dialect) + " AS mark";
-        return new Query("SELECT " + columns + from() + " WHERE " + payee + " IN (" + listed + ")", list.parameters());
+        String listed = "SELECT " + payeeText(listedPayee, dialect) + " AS payee, 0 AS accounts, NULL AS mark "
+                + "FROM (" + list.sql() + ") listed";
+        String declared = "SELECT " + payeeText("payee", dialect) + ", 1, " + markOf(dialect) + from();
+        String mark = "CASE WHEN sum(accounts) > 1 THEN '" + AccountTable.REPEATED + "' ELSE max(mark) END";
+        String grouped = "SELECT payee, " + mark + " AS mark FROM (" + listed + " UNION ALL " + declared + ") payees "
+                + "GROUP BY payee HAVING min(accounts) = 0 AND max(accounts) = 1";
+        return new Query(grouped, list.parameters());
     }
 
     /** The line break ends any comment in the application's SQL. */
@@ -72,7 +79,7 @@ public record AccountQuery(String sql) {
         return " FROM (" + sql + "\n) declared";
     }
 
-    /** Without a length, MySQL makes no index for a subquery of payees. */
+    /** Without a length, MySQL would group the payees as long texts, on its disk. */
     private static String payeeText(String value, Dialect dialect) {
         if (dialect == Dialect.MYSQL) {
             return "CAST(" + value + " AS CHAR(200) CHARACTER SET utf8mb4) COLLATE utf8mb4_bin";

@@ -46,13 +46,11 @@ public record PeriodBooks(Connection connection, JobStore period) {
     /** Stores the marks of the list's payees in place of earlier ones. Returns a fault of the list, or null. */
     public String noteAccounts(Plan plan, Query payable) throws SQLException {
         Query marks = new AccountQuery(plan.accountQuery()).marksOf(connection, payable, plan.hasCurrency());
-        String repeated = Dialect.value(connection, "SELECT marked_payee FROM (" + marks.sql() + ") marked "
-                + "GROUP BY marked_payee HAVING count(*) > 1 LIMIT 1", marks.parameters());
+        AccountTable table = tables().accounts();
+        String repeated = table.replaceMarks(connection, period.run(), plan.seal(), marks);
         if (repeated != null) {
             return Messages.ACCOUNT_REPEATED.of(repeated);
         }
-        AccountTable table = tables().accounts();
-        table.replaceMarks(connection, period.run(), plan.seal(), marks);
         if (table.hasMarks(connection, period.run(), plan.seal())) {
             return null;
         }

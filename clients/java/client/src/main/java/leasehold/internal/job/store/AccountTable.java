@@ -12,6 +12,8 @@ import leasehold.internal.jdbc.Inserts;
  * accounts. The test kit keeps the rows in memory.
  */
 public class AccountTable {
+    /** This stands in for the mark of a payee who has several accounts. */
+    public static final String REPEATED = "repeated";
     private static final String OF_SEAL = " WHERE run = ? AND seal = ?";
 
     public boolean hasApproval(Connection connection, String run, String seal) throws SQLException {
@@ -35,10 +37,20 @@ public class AccountTable {
         return Objects.toString(Dialect.value(connection, query, run, seal, payee), "");
     }
 
-    /** Stores the query's payees and marks in place of the seal's earlier ones. */
-    public void replaceMarks(Connection connection, String run, String seal, Query marks) throws SQLException {
-        Dialect.query(connection, "DELETE FROM leasehold_account" + OF_SEAL, run, seal);
+    /**
+     * Stores the query's payees and marks in place of the seal's earlier ones, and returns null. If a mark is
+     * {@link #REPEATED}, it keeps none, and returns that payee.
+     */
+    public String replaceMarks(Connection connection, String run, String seal, Query marks) throws SQLException {
+        String delete = "DELETE FROM leasehold_account" + OF_SEAL;
+        Dialect.query(connection, delete, run, seal);
         Dialect.query(connection, "INSERT INTO leasehold_account (run, seal, payee, account) "
                 + "SELECT ?, ?, marked.* FROM (" + marks.sql() + ") marked", marks.parametersAfter(run, seal));
+        String query = "SELECT payee FROM leasehold_account" + OF_SEAL + " AND account = ? LIMIT 1";
+        String repeated = Dialect.value(connection, query, run, seal, REPEATED);
+        if (repeated != null) {
+            Dialect.query(connection, delete, run, seal);
+        }
+        return repeated;
     }
 }
