@@ -20,5 +20,7 @@ class Command(FileCommand):
         findings = handler.restore(kind, options["keys"])
         for finding in findings:
             self.stdout.write(str(finding))
+        if not findings:
+            self.stderr.write("No declared column names a quarantined file. Give its key, or see report_files.")
         if failures := sum(finding.type == "failed" for finding in findings):
             raise CommandError(f"{failures} of {len(findings)} files were not restored")

@@ -107,7 +107,7 @@ public interface Messages {
     Message STORE_SILENT = new Message("store_down", "no file is deleted, because the store cannot be read: {0}. If the worker may only delete, let it list, read and write too. To delete for good without a quarantine, add {1}");
     Message FILE_LOST = new Message("file_lost", "{0} names it, but the store did not have it: other code may have deleted it directly");
     Message COPIES_REMAIN = new Message("copies_remain", "the file is deleted, but these copies or versions remain: {0}");
-    Message TABLES_UNSEEN = new Message("tables_unseen", "{0} cannot see which tables its chunks use, so it will not report one that is unprotected{1}");
+    Message TABLES_UNSEEN = new Message("tables_unseen", "{0} cannot see which tables its chunks use, so it may miss one that is unprotected{1}");
     Message NO_OUTPUT = new Message("no_output", "{0} declares no output, so it cannot notice rows that other code has written, or start over by itself");
     Message NO_CHECK = new Message("no_check", "{0} seals a period that no check has compared with a control total");
     Message UNCOMPARED_COMMITS = new Message("uncompared_commits", "{0} has no guard on rows that it watches, and committed some chunks without comparing its watched queries. If a value was changed and changed back meanwhile, some amounts may come from the temporary value");
