@@ -49,8 +49,8 @@ bool app_db_is_usable(const struct app_db *db);
 /* Borrowed; NULL on MySQL. */
 struct db *app_db_get_postgresql(struct app_db *db);
 
-/* PostgreSQL expects one row for a period that its statistics lack, and then joins it in quadratic time. After this call,
- * it prefers other plans in each transaction that has called app_db_apply_planning. */
+/* PostgreSQL expects one row for a period that its statistics lack, and then joins it in quadratic time. After this
+ * call, it prefers other plans in each transaction that has called app_db_apply_planning. */
 void app_db_avoid_nested_loops(struct app_db *db);
 bool app_db_apply_planning(struct app_db *db, struct error *error) MUST_USE;
 

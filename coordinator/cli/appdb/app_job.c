@@ -21,7 +21,8 @@ bool app_job_query(struct app_db *db, const char *sql, const char *const *parame
     if (postgresql == NULL)
         return app_db_query(db, "SET innodb_lock_wait_timeout = 1, lock_wait_timeout = 1", NULL, 0, NULL, error) &&
                app_db_query(db, sql, parameters, parameter_count, reader, error);
-    bool is_ok = db_begin(postgresql, error) && db_execute(postgresql, settings, error) && app_db_apply_planning(db, error) &&
+    bool is_ok = db_begin(postgresql, error) && db_execute(postgresql, settings, error) &&
+                 app_db_apply_planning(db, error) &&
                  app_db_query(db, sql, parameters, parameter_count, reader, error) &&
                  db_commit(postgresql, error) == COMMIT_DONE;
     (void)db_rollback(postgresql, &later);
