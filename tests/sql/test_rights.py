@@ -20,7 +20,7 @@ LOOKS = {"shell_word", "who", "number_at", "stopping_findings", "side_damage", "
 CALLABLE = LOOKS | {"apply", "reap", "housekeep", "check_server", "jump", "take_partition", "claim_offsets", "attempt_begin", "attempt_over", "take_back", "accept_topic", "relay_take",
             "report_leaderless", "note_fault", "relay_read", "relay_barrier", "relay_advance", "restate", "serve_line", "serve_edits", "serve_enqueued", "read_payload",
             "begin_recovery", "add_lost_records", "recovery_plan", "begin_rebuild", "anchor_rebuild", "continue_rebuild", "complete_rebuild",
-            "watch_inputs", "attend", "fix_open_start", "adopt", "adopt_differences", "awaits_adoption"}
+            "watch_inputs", "attend", "fix_open_start", "adopt", "awaits_adoption"}
 # Whoever makes a partition of a guarded table has to be able to name its triggers, and whoever edits it evaluates their WHEN: what is there for
 # that tells nobody anything. So does guard_tree, which views call; names in it are qualified one by one.
 IS_OPEN = "proname IN ('guard_row', 'guard_truncate', 'guard_columns', 'guard_stamper', 'guard_tree', 'needs_row_trigger')"

@@ -210,6 +210,16 @@ def test_edit_of_the_output_or_the_statement__is_not_released(payroll, edit):
     assert "have changed since they were sealed" in payroll.release()
 
 
+@pytest.mark.parametrize(("words", "doubts"), [("of 06", 0), ("", 1)])
+def test_redo_of_a_corrected_period__is_in_doubt_unless_it_leaves_the_correction_out(released, words, doubts):
+    months = Months(released, "-")
+    months.do(f"ann +7 {words}")
+    note = "INSERT INTO leasehold_test_job (run, part, fence, commits, state) VALUES (%s, '', 0, 0, 'finished')"
+    released.query(note, released.stored(f"{KIND}/~corrected/pay/{JUNE}"))
+    months.settle(JUNE, "ann 77")
+    assert len(released.client.result_of("pay", JUNE).doubts) == doubts
+
+
 def test_dismissed_differences__are_reported_again_only_if_they_change(released):
     months = Months(released, "-")
     months.settle(JUNE, "ann 80")
@@ -226,7 +236,7 @@ def test_dismissed_differences__are_reported_again_only_if_they_change(released)
 
 @pytest.mark.parametrize("row", rows("accounts", 3), ids=lambda row: row[0])
 def test_account(payroll, row):
-    reference, tried = f"{KIND}/pay/{JUNE}/ann", []
+    period, tried = JUNE, []
     errors = {"refuse": leasehold.TransferRefused, "down": leasehold.BankUnavailable, "lose": TimeoutError}
 
     def send(transfer):
@@ -237,17 +247,20 @@ def test_account(payroll, row):
 
     payroll.earn("ann 70 note=A")
     for step in row[0].split():
-        if step in ("A", "B", "C", "none"):
+        reference = f"{KIND}/pay/{period}/ann"
+        if step == "next":
+            period = "2026-07"
+        elif step in ("A", "B", "C", "none"):
             payroll.query("UPDATE earning SET note = %s", step.replace("none", ""))
         elif step == "sealed":
-            if (KIND, f"pay/{JUNE}") in payroll.kit._coordinator.records:
+            if (KIND, f"pay/{period}") in payroll.kit._coordinator.records:
                 payroll.start_over()
-            payroll.settle(seal=leasehold.Seal(payee="payee", amount="amount", account=ACCOUNTS))
+            payroll.settle(period=period, seal=leasehold.Seal(payee="payee", amount="amount", account=ACCOUNTS))
         elif step == "approved":
             with connected(payroll) as connection:
-                BOOKS.record_approval(connection, JUNE, payroll.client.result_of("pay", JUNE).seal, "bo")
+                BOOKS.record_approval(connection, period, payroll.client.result_of("pay", period).seal, "bo")
         elif step == "released":
-            assert payroll.release() == "FINISHED"
+            assert Months(payroll, "-").release(period) == "FINISHED"
         elif step == "return":
             payroll.notice(reference, "r-1")
         elif step in ("retry", "confirm"):
@@ -257,7 +270,7 @@ def test_account(payroll, row):
         else:
             payroll.send(send, keys_last=3600, hold=lambda *_, step=step: "wait" if step == "hold" else None)
     query = "SELECT state, verdict FROM leasehold_test_transfer WHERE run = %s"
-    ((state, verdict),) = payroll.query(query, payroll.stored(f"{KIND}/pay/{JUNE}"))
+    ((state, verdict),) = payroll.query(query, payroll.stored(f"{KIND}/pay/{period}"))
     assert [" ".join(tried) or "-", state + " other" * (verdict == "other_account")] == row[1:]
 
 

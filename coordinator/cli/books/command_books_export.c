@@ -63,6 +63,22 @@ static bool find_kind(struct export *export) {
             error_set(&export->error, ERROR_REJECT, "books", "the release of %s has not finished yet", export->run));
 }
 
+/* Otherwise the file would lack some payees, and the rest would need a second one. */
+static bool require_workers_done(struct export *export) {
+    struct app_db *db = export->books->db;
+    const char *query = app_db_dialect(db) == APP_MYSQL ? "books/export_waiting_mysql" : "books/export_waiting";
+    struct buf count = BUF_INIT;
+    bool is_ok = books_read_text(db, query, (const char *const[]){export->run, buf_text(&export->kind)}, 2, &count,
+                                 &export->error);
+    if (is_ok && count.size > 0)
+        is_ok = error_set(&export->error, ERROR_REJECT, "books",
+                          "nothing was exported, because %s transfers still wait for a worker. Try again in a moment, "
+                          "and otherwise see 'leasectl stuck'",
+                          count.data);
+    buf_release(&count);
+    return is_ok;
+}
+
 static bool accept_account(struct export *export, const char *key) {
     const char *actor, *reason;
     if (!has_accounts(export))
@@ -129,12 +145,12 @@ static bool note_rest(struct export *export) {
                  books_read_text(export->books->db, "books/export_left", parameters, 1, &left, &export->error);
     if (unpaid.size > 0)
         cli_note(export->cli,
-                 "%s further payees are waiting for a worker, held, stopped or refused; see 'leasectl transfer ls'. A "
+                 "%s further payees are held, stopped or refused; see 'leasectl transfer ls'. A "
                  "later export lists those that go on",
                  unpaid.data);
     if (left.size > 0 && has_accounts(export))
         cli_note(export->cli,
-                 "left out, unless a worker has only just added them, because they have no account or it has changed "
+                 "left out because they have no account or it has changed "
                  "since the approval:%s. Once a payee has confirmed it, export again with --new-account PAYEE",
                  left.data);
     buf_release(&left);
@@ -150,7 +166,8 @@ static bool make_file(struct export *export, size_t *ret_count) {
     clock_format(clock_wall_us(), file);
     bool is_ok = books_read_released(export->books, &export->plan, &export->error) && find_kind(export) &&
                  books_require_live_outbox(export->books->db, buf_text(&export->kind), &export->error) &&
-                 (confirmed == NULL || accept_account(export, confirmed)) && take(export, file) &&
+                 require_workers_done(export) && (confirmed == NULL || accept_account(export, confirmed)) &&
+                 take(export, file) &&
                  books_read_text(export->books->db, "books/export_first", (const char *const[]){export->run, file}, 2,
                                  &first, &export->error);
     if (is_ok && first.size > 0) {
@@ -198,7 +215,8 @@ const struct cli_command command_books_export = {
         "approval and the release, and a second export lists only those that were held or have been retried since.\n"
         "If the seal declares accounts, each line has one, and an account that has changed is left out.\n"
         "\n"
-        "Exit code 1: the period is not released, or nothing is left to list. Needs the application's database.\n",
+        "Exit code 1: the period is not released, its workers are not done, or nothing is left to list.\n"
+        "Needs the application's database.\n",
     .examples = "$ leasectl books export settlement/royalties/2026-06 -o tsv\n  prints June's file for the bank\n",
     .options =
         (const struct argument_option[]){

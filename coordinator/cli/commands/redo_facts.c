@@ -125,20 +125,21 @@ static void tell_later_periods(struct cli *cli, struct app_db *db, const char *r
     if (!app_job_find_later(db, run, start, note_later, &later, &error))
         cli_note(cli, "cannot list the later periods, which may have built on it: %s", error.message);
     else if (later.count > 0)
-        cli_note(cli,
-                 "%zu later period%s may have built on its old output: %s%s. If the job carries amounts forward, a "
-                 "carried amount leaves twice if this period now pays it too. Start the next period over as well if "
-                 "none of its money has left, and otherwise book its differences as corrections",
-                 later.count, later.count == 1 ? "" : "s", buf_text(&later.names) + strlen(", "),
-                 later.count > LATER_NAMED_MAX ? " and more" : "");
+        cli_note(
+            cli,
+            "%zu later period%s may have built on its old output: %s%s. That matters only if your own code "
+            "carries amounts forward, which then leave twice if this period now pays them too. In that case, start "
+            "the next period over as well if none of its money has left, and otherwise book corrections",
+            later.count, later.count == 1 ? "" : "s", buf_text(&later.names) + strlen(", "),
+            later.count > LATER_NAMED_MAX ? " and more" : "");
     buf_release(&later.names);
 }
 
 void redo_facts_tell(struct cli *cli, struct app_db *record_db, const char *run, const struct redo_facts *facts) {
     if (facts->is_corrected)
-        cli_note(cli, "a correction may have made up for a change of this period, and the redo counts that change a "
-                      "second time. Book the period's differences again once it has finished: see 'leasectl explain "
-                      "redo_pays_corrected'");
+        cli_note(cli, "a correction may have made up for a change of this period, and the redo counts that change too. "
+                      "It leaves the correction out only if that names the period in Leasehold's books: see 'leasectl "
+                      "explain redo_pays_corrected'");
     if (facts->is_edited)
         cli_note(cli, "the redo discards each edit of the sealed rows. A refund that only those rows show is paid out, "
                       "unless you book it as a correction: see 'leasectl explain payouts_edited'");

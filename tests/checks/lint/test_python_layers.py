@@ -13,7 +13,7 @@ pytestmark = pytest.mark.default
 SOURCES = ROOT / "clients/python/src"
 PACKAGES = "_link _db _attempt _frameworks _basis _job _money _files django testing"
 PARTS_OF_JOB = (
-    "calendar transactions shutdown rules output store seal result sealing loop chunks spec checks period "
+    "calendar transactions shutdown rules output store seal result sealing books loop chunks spec checks period "
     "call settled_mark calendar_call inherited_calendar early_failures"
 )
 

@@ -240,7 +240,10 @@ def test_batch_file__needs_the_approval_and_lists_each_payee_once(month):
     with_accounts(month, {"ann": 1, "bo": 2, "cy.held": 3, "di": 4})
     month.release(seal="another")
     assert "is not released" in books(month, "export").check(NO).err
-    pay(month, "file", sent=3, held=1)
+    assert month.release() == "finished"
+    assert "4 transfers still wait" in books(month, "export").check(NO).err
+    month.payer.work(month.kind, "file")
+    month.await_counts(sent=3, held=1)
     assert {state for _, state, _ in payments(month)} == {"unexported"}
     month.app.query("UPDATE seller SET iban = 'stranger' WHERE name = 'di'")
     month.ctl("books", "export", month.run).check(USAGE)

@@ -52,6 +52,10 @@ def test_page__pays_corrections_and_carries_small_and_negative_balances(own_plac
         for page, block in (("money.md", "payments"), ("corrections.md", "differences"), ("corrections.md", "command")):
             for command in snippet(page, block).splitlines():
                 ctl(command)
+        if framework == "django":
+            snippet_code = snippet("corrections.md", "django-correct").replace("2026-06", months[2])
+            shop.manage("shell", "-c", f"import django.db, leasehold\n{snippet_code}")
+        assert [row["amount"] for row in books("entries", "settlement/royalties", "--open")] == ["1000"]
         admin = shop.database.admin
         admin.query(ctl("leasectl books payments --view").stdout)
         admin.query("CREATE TABLE bank_line (reference varchar(200), amount decimal(15, 2))")

@@ -133,10 +133,10 @@ def test_negative_payouts__have_their_own_advice_and_hide_no_closed_account(mont
     command = shlex.split(closed["cause"].partition(", run leasectl ")[2])
     (listed,) = month.ctl(*command, "-o", "json").json
     assert (listed["id"], listed["amount"], ACCOUNT in listed["detail"]) == (closed["subject"], "3", True)
-    assert len(negative["choices"]) == 1
-    month.follow(negative, "--paid-elsewhere")
+    assert "leasectl retry" not in str(negative["choices"])
+    month.follow(negative, "--amount")
     month.await_counts(sent=2, refused=1)
-    assert month.received() == {"paid": [5]}
+    assert (month.received(), month.differences()) == ({"paid": [5]}, {"a-negative": "-4"})
 
 
 def test_refused_transfers__are_not_sent_by_a_later_release(month):

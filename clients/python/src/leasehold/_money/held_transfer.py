@@ -23,7 +23,7 @@ from .states import PAID, PERHAPS_PAID, State
 from .tables import StoredTransfer, TransferTables
 from .transfer import Transfer
 from .transfer_facts import AccountMarks, TransferFacts
-from .transfer_row import TransferRow
+from .transfer_row import OTHER_ACCOUNT, TransferRow
 
 CLOCK_MARGIN_S = 300  # The bank's clock may be behind ours.
 
@@ -126,8 +126,18 @@ class HeldTransfer:
         transfers = TransferTables(driver, self.run)
         if not transfers.write(self.key, self.stored_row, row):
             return False
+        self._track_unconfirmed_account(driver, row)
         self.stored_row = row
         return True
+
+    def _track_unconfirmed_account(self, driver: Any, row: TransferRow) -> None:
+        if not (self._plan.accounts and self.facts.account):
+            return
+        accounts, payee = Accounts(driver, self._plan.accounts), names.payee_of(self.key, self.facts.currency)
+        if row.verdict == OTHER_ACCOUNT:
+            accounts.note_unconfirmed(self.run, payee, self.facts.account.approved)
+        elif row.state is State.BEGUN and self.stored_row and self.stored_row.has_verdict_on_account:
+            accounts.forget_unconfirmed(self.run, payee)
 
     def keep_returned(self, driver: Any) -> None:
         TransferTables(driver, self.run).keep_returned(self.key, self.facts.time)

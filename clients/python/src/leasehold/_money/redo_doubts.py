@@ -5,6 +5,7 @@ from decimal import Decimal
 from typing import Any
 
 from .. import _messages as messages
+from .._job.books.entries import Entries
 from .._job.sealing.seal_faults import fault_of_payment
 from .._job.sealing.sealed_rows import SealedRows
 from .._job.store.plan import Plan
@@ -21,11 +22,18 @@ def find(driver: Any, run: str, plan: Plan) -> list[Reason]:
     if plan.seal_fault:
         return []
     doubts = _compare_payments(driver, run, plan)
-    if built_on.is_corrected(driver, run):
+    if built_on.is_corrected(driver, run) and not _reverses_corrections(driver, run, plan):
         doubts.append(messages.REDO_PAYS_CORRECTED.reason())
     if repetition := paid_before.find(driver, run, plan):
         doubts.append(repetition)
     return doubts
+
+
+def _reverses_corrections(driver: Any, run: str, plan: Plan) -> bool:
+    """Whether a correction names the period, so that its statement leaves that amount out."""
+    job, _, period = run.rpartition("/")
+    condition = "origin = %s AND type IN ('correction', 'final') LIMIT 1"
+    return plan.has_statement and bool(Entries(driver, job).read(condition, period))
 
 
 def _compare_payments(driver: Any, run: str, plan: Plan) -> list[Reason]:

@@ -16,7 +16,6 @@ from .transfer_step import ENQUEUE_AGAIN, Answer, Call, End, Function, Step
 
 # After this many requests with an unknown result under one key, a person decides. They take an hour and a half.
 SENDS_MAX = 25
-_ABOUT_ACCOUNT = (OTHER_ACCOUNT, Verdict.NEW_ACCOUNT.value)
 
 
 def begin(row: TransferRow, facts: TransferFacts) -> Step:
@@ -108,7 +107,7 @@ def _follow_early_stop(row: TransferRow, facts: TransferFacts) -> Step:
 def _is_retried_after_bank(row: TransferRow, facts: TransferFacts) -> bool:
     """An operator who retries what the bank has refused or returned expects a corrected account."""
     has_bank_declined = row.state is State.RETURNED or (row.state is State.REFUSED and row.sent_at is not None)
-    return facts.is_retry and has_bank_declined and row.verdict not in _ABOUT_ACCOUNT
+    return facts.is_retry and has_bank_declined and not row.has_verdict_on_account
 
 
 def _repeat_if_safe(row: TransferRow, facts: TransferFacts, *, is_safe: bool) -> Step:
@@ -152,11 +151,11 @@ def _after_hold(call: Call, facts: TransferFacts, answer: Answer, reason: str | 
         return Call(Function.SEND, _stamp(row, facts) if facts.has_find else row, may_be_at_bank=True)
     # A payee who had no account at the approval, and whom the application has held since, may give a first one.
     has_first_account = row.state is State.HELD and facts.account and not facts.account.approved
-    if not facts.is_account_accepted(row) and not (has_first_account and row.verdict not in _ABOUT_ACCOUNT):
+    if not facts.is_account_accepted(row) and not (has_first_account and not row.has_verdict_on_account):
         return _refuse_other_account(row, facts)
     if row.state is State.HELD:
         row = row._replace(failures=0, detail=None)
-    if row.verdict in _ABOUT_ACCOUNT:
+    if row.has_verdict_on_account:
         row = row._replace(verdict=None, detail=None)
     row = _stamp(row, facts)._replace(state=State.BEGUN, keyed_at=facts.now)
     return Call(Function.FIND if facts.has_find else Function.SEND, row)

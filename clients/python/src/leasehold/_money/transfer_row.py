@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from .states import PAID, State
+from .states import PAID, State, Verdict
 
 NOTICE_ID_CHARACTERS = 200
 RECEIPT_CHARACTERS = 500
@@ -43,6 +43,10 @@ class TransferRow(NamedTuple):
     sent_at: str | None = None
     account: str | None = None
     """The mark of the account that the payment was last meant for."""
+
+    @property
+    def has_verdict_on_account(self) -> bool:
+        return self.verdict in (OTHER_ACCOUNT, Verdict.NEW_ACCOUNT.value)
 
     def is_paid_with(self, notice_id: str) -> bool:
         """Whether a notice with that id is about the present payment."""

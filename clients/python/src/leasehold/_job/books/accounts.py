@@ -8,9 +8,10 @@ from ... import _messages as messages
 from ..._db import sql
 from ..output.model_columns import name_of, table_and_key_of
 from ..sealing.sealed_rows import SealedRows
-from ..store import job_table, shared_sql
+from ..store import job_table, schema, shared_sql
 
 DIGEST_CHARACTERS = 16  # A mark has so many characters of a digest, and then the account's last four.
+_UNCONFIRMED = "unconfirmed"  # The rows with this `seal` have the job as their `run`.
 _REPEATED = "repeated"  # It stands in for the mark of a payee who has several accounts.
 
 
@@ -74,7 +75,24 @@ class Accounts:
             return messages.ACCOUNT_REPEATED(found[0][0])
         if not self.are_noted(run, seal) and sql.rows(self._driver, f"{listed} LIMIT {self._mark}", [*parameters, 1]):
             return messages.ACCOUNTS_MISSING()
+        self._keep_unconfirmed_out(run, seal)
         return None
+
+    def note_unconfirmed(self, run: str, payee: str, approved_mark: str) -> None:
+        """Until a person has answered the change, later seals of the job get the mark that was approved before it."""
+        insert = f"INSERT INTO {self._table} (run, seal, payee, account) VALUES (%s, %s, %s, %s)"
+        insert += f" {schema.unless_present(self._driver, 'run')}"
+        sql.change(self._driver, insert, _key_of_job(run), _UNCONFIRMED, payee, approved_mark)
+
+    def forget_unconfirmed(self, run: str, payee: str) -> None:
+        delete = f"DELETE FROM {self._table} WHERE run = %s AND seal = %s AND payee = %s"
+        sql.change(self._driver, delete, _key_of_job(run), _UNCONFIRMED, payee)
+
+    def _keep_unconfirmed_out(self, run: str, seal: str) -> None:
+        query = f"SELECT payee, account FROM {self._table} WHERE run = %s AND seal = %s"
+        update = f"UPDATE {self._table} SET account = %s WHERE run = %s AND seal = %s AND payee = %s"
+        for payee, mark in sql.texts(self._driver, query, _key_of_job(run), _UNCONFIRMED):
+            sql.change(self._driver, update, mark, job_table.key_of(run), seal, payee)
 
     def are_noted(self, run: str, seal: str) -> bool:
         query = f"SELECT 1 FROM {self._table} WHERE run = %s AND seal = %s LIMIT 1"
@@ -112,6 +130,10 @@ class Accounts:
             return shared_sql.ACCOUNT_MARK_MYSQL if self._dialect == sql.MYSQL else shared_sql.ACCOUNT_MARK
         self._driver.create_function("leasehold_mark", 2, _mark_on_sqlite)
         return "leasehold_mark(payee, CAST(account AS VARCHAR))"
+
+
+def _key_of_job(run: str) -> str:
+    return job_table.key_of("/".join(run.split("/")[:2]))
 
 
 def _mark_on_sqlite(payee: object, account: str | None) -> str:

@@ -7,7 +7,6 @@ from ..._basis import fast_digest
 from ..._link.kafka import log
 from ..._reason import Reason
 from ..._wire import reason_of
-from ..books.closing import close_books
 from ..checks import doctor, paid_marks, readiness, watched_digests
 from ..checks.contradictions import ContradictionCheck
 from ..checks.table_protection import TableProtectionCheck
@@ -21,6 +20,7 @@ from ..sealing.sealed_rows import SealedRows
 from ..store.job_row import PERIOD, JobRow, PeriodState
 from ..store.plan import Plan
 from ..transactions import OpenTransaction
+from .closing import close_books
 from .facts import PeriodFacts
 from .held_period import HeldPeriod
 

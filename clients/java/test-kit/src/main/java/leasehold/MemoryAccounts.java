@@ -12,10 +12,12 @@ import leasehold.internal.job.store.AccountTable;
 final class MemoryAccounts extends AccountTable {
     private final MemoryRows.Table<String> approversByRun;
     private final MemoryRows.Table<String> marksBySeal;
+    private final MemoryRows.Table<String> unconfirmedByJob;
 
     MemoryAccounts(MemoryRows rows) {
         approversByRun = rows.newTable();
         marksBySeal = rows.newTable();
+        unconfirmedByJob = rows.newTable();
     }
 
     @Override
@@ -46,5 +48,20 @@ final class MemoryAccounts extends AccountTable {
                 .filter(payee -> byPayee.get(payee).equals(REPEATED)).findAny().orElse(null);
         marksBySeal.replaceAll(seal, repeated == null ? byPayee : Map.of());
         return repeated;
+    }
+
+    @Override
+    public void noteUnconfirmed(Connection connection, String job, String payee, String approved) {
+        unconfirmedByJob.put(job, payee, unconfirmedByJob.of(job).getOrDefault(payee, approved));
+    }
+
+    @Override
+    public void forgetUnconfirmed(Connection connection, String job, String payee) {
+        unconfirmedByJob.put(job, payee, null);
+    }
+
+    @Override
+    public void keepUnconfirmedOut(Connection connection, String job, String run, String seal) {
+        unconfirmedByJob.of(job).forEach((payee, mark) -> marksBySeal.put(seal, payee, mark));
     }
 }

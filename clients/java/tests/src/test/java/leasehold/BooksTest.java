@@ -246,28 +246,39 @@ class BooksTest {
         try (payroll) {
             payroll.earn("ann 70 note=A");
             List<String> tried = new ArrayList<>();
-            RuleTables.words(row.get(0)).forEach(step -> takeAccountStep(payroll, step, tried));
+            String period = JUNE;
+            for (String step : RuleTables.words(row.get(0))) {
+                if (step.equals("next")) {
+                    period = JULY;
+                } else {
+                    takeAccountStep(payroll, period, step, tried);
+                }
+            }
+            String run = KIND + "/pay/" + period;
             payroll.transact(connection -> {
-                TransferRow record = payroll.client.backend.transferTables().read(connection, RUN, "", "ann").row();
+                TransferRow record = payroll.client.backend.transferTables().read(connection, run, "", "ann").row();
                 String state = record.state().text() + ("other_account".equals(record.verdict()) ? " other" : "");
                 assertEquals(row.subList(1, 3), List.of(RuleTables.cellOf(tried), state));
             });
         }
     }
 
-    private static void takeAccountStep(Payroll payroll, String step, List<String> tried) {
+    private static void takeAccountStep(Payroll payroll, String period, String step, List<String> tried) {
+        JobCall job = payroll.client.job("pay", period);
         switch (step) {
             case "A", "B", "C", "none" -> payroll.query("UPDATE earning SET note = ?", step.replace("none", ""));
             case "sealed" -> {
-                payroll.startOver(JUNE);
-                sealWithAccounts(payroll, ACCOUNTS);
+                payroll.startOver(period);
+                job.reads("contract/*").output("payout.period").seal("payee", "amount").account(ACCOUNTS)
+                        .execute(payroll::pay);
             }
             case "approved" -> {
-                String seal = payroll.job().result().orElseThrow().seal();
+                String seal = job.result().orElseThrow().seal();
                 Books books = payroll.client.books("pay");
-                payroll.transact(connection -> books.recordApproval(connection, JUNE, seal, "bo"));
+                payroll.transact(connection -> books.recordApproval(connection, period, seal, "bo"));
             }
-            case "released" -> assertEquals("FINISHED", payroll.release());
+            case "released" -> assertEquals(JobOutcome.FINISHED,
+                    payroll.client.job("send", period).after("pay").release("transfers", result -> true));
             case "return" -> payroll.notice(ANN, "r-1", null);
             case "retry" -> payroll.kit.retry("transfers", ANN);
             case "confirm" -> confirmAccount(payroll);

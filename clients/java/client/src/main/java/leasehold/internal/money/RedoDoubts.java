@@ -14,6 +14,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import leasehold.ReleasePreview;
 import leasehold.SealedList.Payment;
+import leasehold.internal.job.books.PeriodBooks;
 import leasehold.internal.job.seal.SealedRows;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
@@ -33,7 +34,8 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
             return List.of();
         }
         List<Reason> doubts = new ArrayList<>(comparePayments(connection, period, plan));
-        if (new BuiltOn(connection, period).isCorrected()) {
+        boolean isCorrected = new BuiltOn(connection, period).isCorrected();
+        if (isCorrected && !new PeriodBooks(connection, period).reversesCorrections(plan)) {
             doubts.add(Messages.REDO_PAYS_CORRECTED.reason());
         }
         Stream.ofNullable(new PaidBefore(connection, period, plan, tables).find()).forEach(doubts::add);

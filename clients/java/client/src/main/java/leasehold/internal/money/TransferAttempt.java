@@ -71,6 +71,8 @@ public final class TransferAttempt {
     private String seal;
     private ReleaseNote releaseNote;
     private Account account = Account.NONE;
+    /** The mark of the approved account. It is null unless the attempt has compared the accounts. */
+    private String approvedMark;
     private TransferDecision decision;
     private TransferStep step;
     /** This stays set if {@code hold} throws, which tells its error from one of the Sender's own statements. */
@@ -210,7 +212,8 @@ public final class TransferAttempt {
         account = readAccount(connection, plan, key);
         String payee = TransferNames.payeeOf(key, TransferNames.currencyOf(key, plan));
         AccountTable noted = sealedPeriod.hooks().bookTables().accounts();
-        return new AccountMarks(noted.readMark(connection, sealedPeriod.run(), seal, payee), account.mark());
+        approvedMark = noted.readMark(connection, sealedPeriod.run(), seal, payee);
+        return new AccountMarks(approvedMark, account.mark());
     }
 
     /** Returns the present account of a transfer's payee. It is empty if the seal declares none. */
@@ -454,7 +457,20 @@ public final class TransferAttempt {
             }
             throw new LeaseException("another has changed the record of " + item.name());
         }
+        if (approvedMark != null) {
+            trackUnconfirmedAccount(connection, next);
+        }
         stored = next;
+    }
+
+    private void trackUnconfirmedAccount(Connection connection, TransferRow next) throws SQLException {
+        AccountTable accounts = sealedPeriod.hooks().bookTables().accounts();
+        String payee = TransferNames.payeeOf(key, next.currency());
+        if (TransferRow.OTHER_ACCOUNT.equals(next.verdict())) {
+            accounts.noteUnconfirmed(connection, sealedPeriod.job(), payee, approvedMark);
+        } else if (next.state() == TransferState.BEGUN && stored != null && stored.hasVerdictOnAccount()) {
+            accounts.forgetUnconfirmed(connection, sealedPeriod.job(), payee);
+        }
     }
 
     /** Doubles the first delay that many times, up to a limit. */

@@ -201,7 +201,7 @@ public interface Messages {
     Message RETURN_OF_OTHER_ID = new Message(null, "the notice has the id {0}, and the payment had {1}: {2}");
     Message RETURN_OF_UNKNOWN = new Message(null, "no transfer in this database has the reference {0}");
     Message RETURN_OF_UNKNOWN_ID = new Message(null, "no transfer in this database has the reference {0} or the bank's id {1}; a payment has its id once it is recorded as sent");
-    Message TRANSFER_WITHHELD = new Message(null, "not sent, because its period is being redone or was closed");
+    Message TRANSFER_WITHHELD = new Message(null, "not sent, because its period is being redone, was closed, or is not released yet");
     Message NO_TRANSFER = new Message(null, "this is no transfer: only a release may enqueue items of this kind");
     Message COLUMN_INVALID = new Message(null, "invalid column {0}: write table.column or schema.table.column");
     Message KEY_OUTSIDE = new Message(null, "invalid key {0}: it must be a path below the folder, without . or ..");

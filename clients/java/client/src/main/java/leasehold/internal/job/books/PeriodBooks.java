@@ -9,7 +9,10 @@ import leasehold.internal.job.seal.Minimums;
 import leasehold.internal.job.seal.SealedRows;
 import leasehold.internal.job.store.AccountTable;
 import leasehold.internal.job.store.BookTables;
+import leasehold.internal.job.store.EntryTable;
+import leasehold.internal.job.store.EntryTable.Selection;
 import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.PayeeRange;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.text.Messages;
 
@@ -52,6 +55,7 @@ public record PeriodBooks(Connection connection, JobStore period) {
             return Messages.ACCOUNT_REPEATED.of(repeated);
         }
         if (table.hasMarks(connection, period.run(), plan.seal())) {
+            table.keepUnconfirmedOut(connection, period.job(), period.run(), plan.seal());
             return null;
         }
         String anyPayee = "SELECT 1 FROM (" + payable.sql() + ") listed LIMIT 1";
@@ -65,6 +69,17 @@ public record PeriodBooks(Connection connection, JobStore period) {
         if (hasStatement && period.ofReleaseNote().readPeriod(connection) == null) {
             new StatementWriter(connection, period, null, false).write(null);
         }
+    }
+
+    /** Tells whether a correction names the period, so that its statement leaves that amount out. */
+    public boolean reversesCorrections(Plan plan) throws SQLException {
+        if (!plan.hasStatement()) {
+            return false;
+        }
+        EntryTable entries = tables().entries();
+        String name = period.periodName();
+        PayeeRange page = entries.narrow(connection, period.job(), Selection.CORRECTIONS, name, PayeeRange.ALL);
+        return !entries.read(connection, period.job(), Selection.CORRECTIONS, name, page).isEmpty();
     }
 
     /** Once a job has an entry or a balance, each of its periods gets a statement, whatever its seal declares. */

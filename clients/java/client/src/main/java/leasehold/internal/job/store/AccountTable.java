@@ -2,6 +2,7 @@ package leasehold.internal.job.store;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.List;
 import java.util.Objects;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
@@ -14,6 +15,8 @@ import leasehold.internal.jdbc.Inserts;
 public class AccountTable {
     /** This stands in for the mark of a payee who has several accounts. */
     public static final String REPEATED = "repeated";
+    /** The rows with this seal have the job as their run. */
+    private static final String UNCONFIRMED = "unconfirmed";
     private static final String OF_SEAL = " WHERE run = ? AND seal = ?";
 
     public boolean hasApproval(Connection connection, String run, String seal) throws SQLException {
@@ -52,5 +55,25 @@ public class AccountTable {
             Dialect.query(connection, delete, run, seal);
         }
         return repeated;
+    }
+
+    /** Until a person has answered the change, later seals of the job get the mark that was approved before it. */
+    public void noteUnconfirmed(Connection connection, String job, String payee, String approved) throws SQLException {
+        String insert = "INSERT INTO leasehold_account (run, seal, payee, account) VALUES (?, ?, ?, ?)";
+        Inserts.unlessPresent(connection, insert, "run", job, UNCONFIRMED, payee, approved);
+    }
+
+    public void forgetUnconfirmed(Connection connection, String job, String payee) throws SQLException {
+        Dialect.query(connection, "DELETE FROM leasehold_account" + OF_SEAL + " AND payee = ?",
+                job, UNCONFIRMED, payee);
+    }
+
+    /** Gives the seal the earlier mark of each payee whose changed account is not confirmed. */
+    public void keepUnconfirmedOut(Connection connection, String job, String run, String seal) throws SQLException {
+        String query = "SELECT payee, account FROM leasehold_account" + OF_SEAL;
+        String update = "UPDATE leasehold_account SET account = ?" + OF_SEAL + " AND payee = ?";
+        for (List<String> row : Dialect.query(connection, query, job, UNCONFIRMED)) {
+            Dialect.query(connection, update, row.get(1), run, seal, row.get(0));
+        }
     }
 }

@@ -4,14 +4,14 @@ from dataclasses import replace
 from typing import Any
 
 from ... import _messages as messages
+from ..books import statement
+from ..books.accounts import Accounts
+from ..books.balance import Minimums
+from ..books.statement_rows import StatementRows
 from ..calendar import Period
 from ..sealing.sealed_rows import SealedRows
 from ..spec import JobSpec
 from ..store.plan import Plan
-from . import statement
-from .accounts import Accounts
-from .balance import Minimums
-from .statement_rows import StatementRows
 
 
 def close_books(driver: Any, job: JobSpec, period: Period, plan: Plan) -> Plan:
