@@ -117,12 +117,13 @@ class Operator:
         in_parallel(self._requeue, [self.accounts[key] for key in withdrawn])
         return bool(listed or withdrawn or "dead" in self.other_problems)
 
-    def book_differences(self):
-        """Books them if `stuck` asks for that after the release's next call. Returns what is booked, by account."""
+    def is_asked_to_book(self):
         self.deployment.call("release")
-        for problem in all_problems(self.deployment.ctl):
-            if problem["code"] == "differences":
-                self.follow(problem, "--book").check(YES)
+        return any(problem["code"] == "differences" for problem in all_problems(self.deployment.ctl))
+
+    def book_differences(self):
+        """This operator has no corrections elsewhere. Returns all that is booked, by account."""
+        self.deployment.operate("books", "differences", RUN, "--book", "--again").check(YES)
         booked = collections.Counter()
         for entry in self.deployment.ctl("books", "entries", RUN.rpartition("/")[0], "-o", "json").check(YES).json:
             booked[entry["payee"]] += int(entry["amount"])

@@ -267,9 +267,11 @@ class Search:
             in_parallel(self.operator.retry, unpaid)
             if not (self.operator.follow_advice() or unpaid or "waiting" in self.states.values()):
                 break
+        is_reported = self.operator.is_asked_to_book() or "upgrade" in self.month.steps
         booked, (paid, uncertain) = self.operator.book_differences(), self.operator.read_payments()
         for key, account in self.accounts.items():
             state, account.correction = self.states.get(key), booked[key]
+            account.check(is_reported or not booked[key], "Advice ends", "its difference was not reported")
             finding = f"the books have paid {paid[key]}, and the payee holds {account.total}"
             account.check(paid[key] == max(account.total, 0) or key in uncertain, "The books agree", finding)
             is_left_stopped = state is None and key in self.left_dropped
