@@ -63,7 +63,8 @@ struct named {
     struct error error;
 };
 
-static bool lacks_item(struct cli *cli, struct named *named) {
+/* An item that rests until the period's release may count as none. */
+static bool lacks_item(struct cli *cli, struct named *named, bool ignores_withheld) {
     struct db *db = NULL;
     struct db_result *rows = NULL;
     struct db_params params;
@@ -72,7 +73,7 @@ static bool lacks_item(struct cli *cli, struct named *named) {
     db_param_text(&params, named->reference);
     bool is_lacking = cli_connect(cli, 0, CLI_QUERY_MS, &db, &named->error) &&
                       db_query_text(db, cli_query("commands/transfer_state"), &params, &rows, &named->error) &&
-                      db_rows(rows) == 0;
+                      (db_rows(rows) == 0 || (ignores_withheld && strcmp(db_text(rows, 0, 0, NULL), "withheld") == 0));
     db_result_free(rows);
     db_params_release(&params);
     db_free(db);
@@ -93,11 +94,14 @@ static bool read_transfer(struct cli *cli, struct named *named) {
     return is_transfer;
 }
 
+/* Any other item may have a retry that has yet to be carried out, and only the coordinator can take that back. */
 static bool needs_stop_in_record(struct cli *cli, struct named *named) {
-    if (named->record.seal.size == 0 && named->record.state.size > 0)
-        return true;
-    bool may_be_due = named->record.seal.size == 0 || named->record.due.size > 0;
-    return may_be_due && named->record.state.size == 0 && lacks_item(cli, named);
+    const struct transfer_record *record = &named->record;
+    if (record->seal.size > 0)
+        return record->due.size > 0 && record->state.size == 0 && lacks_item(cli, named, false);
+    bool is_unsent = record->state.size == 0 || transfer_record_is(record, "unsent");
+    bool is_stopped = strcmp(buf_text(&record->verdict), "stopped") == 0;
+    return (is_unsent || is_stopped) && lacks_item(cli, named, true);
 }
 
 static enum cli_exit store_stop(struct cli *cli, struct named *named) {
@@ -116,7 +120,7 @@ static enum cli_exit store_stop(struct cli *cli, struct named *named) {
     buf_release(&currency);
     if (!is_ok)
         return books_fail(cli, &named->error);
-    if (strcmp(buf_text(&named->record.verdict), "stopped") != 0 && !transfer_record_is(&named->record, "refused"))
+    if (strcmp(buf_text(&named->record.verdict), "stopped") != 0)
         return cli_fail(cli, CLI_NO, "'leasectl books payments' says more", "nothing was stopped: its record is %s",
                         buf_text(&named->record.state));
     cli_note(cli, "stopped: no release sends it until you run 'leasectl retry' with its name");
@@ -149,7 +153,7 @@ bool itemless_transfer_retry(struct cli *cli, enum cli_exit *ret_code) {
     struct named named = {0};
     bool applies = read_transfer(cli, &named) &&
                    (transfer_record_is(&named.record, "refused") || transfer_record_is(&named.record, "returned")) &&
-                   lacks_item(cli, &named);
+                   lacks_item(cli, &named, false);
     if (applies)
         *ret_code = list_again(cli, &named);
     transfer_record_release(&named.record);

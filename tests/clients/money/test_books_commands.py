@@ -196,6 +196,21 @@ def test_payment_by_hand_and_stop__count_before_the_release(month):
     month.await_counts(sent=4)
 
 
+def test_stop_before_the_release__takes_back_a_retry_that_no_worker_has_seen(month):
+    sealed(month, {"fraud": 1, "ok": 2})
+    month.release(seal="another")
+    month.ctl("cancel", transfer(month, "fraud"), *WHO).check(YES)
+    month.payer.work(month.kind, "no")
+    eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60, "a worker has seen the stop")
+    month.payer.stop()
+    month.ctl("retry", transfer(month, "fraud"), *WHO).check(YES)
+    month.ctl("cancel", transfer(month, "fraud"), *WHO).check(YES)
+    assert month.release() == "finished"
+    month.payer.work(month.kind, "no")
+    eventually(lambda: month.received() and month.problems("outbox_withdrawn"), 60, "the outbox has offered both")
+    assert month.received() == {"ok": [2]}
+
+
 def test_payment_by_hand__counts_for_a_period_that_has_not_begun(month):
     sealed(month, {"ann": 70})
     pay(month, sent=1)

@@ -5,6 +5,7 @@ import shlex
 import pytest
 
 from example_approver import Approver
+from example_database import OWNER
 from example_shops import SERVERS, add_sellers, copied_shop, sell
 from own_corrections import add_minimum, month_before
 from pages import snippet
@@ -15,10 +16,10 @@ from pages import snippet
 def test_page__pays_corrections_and_carries_small_and_negative_balances(own_place, framework, server):
     def ctl(command):
         words = shlex.split(command.replace("2026-06", months[2]))[1:]
-        return own_place.ctl(*words, app_database=shop.database.url())
+        return own_place.ctl(*words, app_database=shop.database.url(OWNER))
 
     def books(*words):
-        return own_place.ctl_json("books", *words, app_database=shop.database.url())
+        return own_place.ctl_json("books", *words, app_database=shop.database.url(OWNER))
 
     table = [line.split()[1:] for line in snippet("corrections.md", "months").splitlines()[1:]]
     with copied_shop(own_place, framework, SERVERS[server]) as shop:
