@@ -115,13 +115,15 @@ class Accounts:
         """Without a length, MySQL would group the payees as long texts, on its disk."""
         if self._dialect == sql.MYSQL:
             return f"CAST({value} AS CHAR{length} CHARACTER SET utf8mb4) COLLATE utf8mb4_bin"
+        if self._dialect == sql.POSTGRESQL:
+            return f'CAST({value} AS VARCHAR) COLLATE "C"'
         return f"CAST({value} AS VARCHAR)"
 
     def _payee_of_key(self, sealed: SealedRows) -> str:
         if sealed.currency is None:
             return "sealed_payee"
         if self._dialect:
-            return "REGEXP_REPLACE(sealed_payee, '/[^/]*$', '')"
+            return f"REGEXP_REPLACE({self._as_text('sealed_payee', length='')}, '/[^/]*$', '')"
         self._driver.create_function("leasehold_payee", 1, lambda key: key.rpartition("/")[0])
         return "leasehold_payee(sealed_payee)"
 

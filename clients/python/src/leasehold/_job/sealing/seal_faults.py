@@ -70,8 +70,9 @@ def find_unpayable(sealed: SealedRows, exempt: Iterable[str]) -> str | None:
 def _find_fraction(sealed: SealedRows, currency: str | Name) -> str | None:
     digits = sealed.without_final_zeros("sealed_amount")
     codes = sealed.execute(["SELECT DISTINCT upper(", *sealed.as_text(currency), ")", *sealed.from_rows])
+    key = "".join(map(str, sealed.exact(["upper(sealed_payee)"])))  # PostgreSQL has no LIKE for a loose collation.
     conditions = [
-        f"upper(sealed_payee) LIKE '%/{code}' AND {digits} LIKE '%.{'_' * (DECIMALS[code] + 1)}%'"
+        f"{key} LIKE '%/{code}' AND {digits} LIKE '%.{'_' * (DECIMALS[code] + 1)}%'"
         for (code,) in codes
         if code in DECIMALS
     ]

@@ -64,7 +64,8 @@ public record AccountQuery(String sql) {
      */
     Query marksOf(Connection connection, Query list, boolean hasCurrency) throws SQLException {
         Dialect dialect = Dialect.of(connection);
-        String listedPayee = hasCurrency ? "REGEXP_REPLACE(sealed_payee, '/[^/]*$', '')" : "sealed_payee";
+        String key = dialect == Dialect.POSTGRESQL ? payeeText("sealed_payee", dialect) : "sealed_payee";
+        String listedPayee = hasCurrency ? "REGEXP_REPLACE(" + key + ", '/[^/]*$', '')" : key;
         String listed = "SELECT " + payeeText(listedPayee, dialect) + " AS payee, 0 AS accounts, NULL AS mark "
                 + "FROM (" + list.sql() + ") listed";
         String declared = "SELECT " + payeeText("payee", dialect) + ", 1, " + markOf(dialect) + from();
@@ -84,7 +85,7 @@ public record AccountQuery(String sql) {
         if (dialect == Dialect.MYSQL) {
             return "CAST(" + value + " AS CHAR(200) CHARACTER SET utf8mb4) COLLATE utf8mb4_bin";
         }
-        return "CAST(" + value + " AS VARCHAR)";
+        return "CAST(" + value + " AS VARCHAR)" + (dialect == Dialect.POSTGRESQL ? " COLLATE \"C\"" : "");
     }
 
     private static String markOf(Dialect dialect) {

@@ -99,11 +99,12 @@ public final class SealFaults {
 
     private String findFraction() throws SQLException {
         var hasFraction = new StringJoiner(" OR ");
+        String key = sealed.exact("upper(sealed_payee)"); // PostgreSQL has no LIKE for a loose collation.
         String currencies = "SELECT DISTINCT upper(" + sealed.text(sealed.currency) + ")" + FROM_ROWS;
         for (List<String> row : sealed.select(currencies)) {
             Integer decimals = MinorUnits.DECIMALS.get(row.get(0));
             if (decimals != null) {
-                hasFraction.add("upper(sealed_payee) LIKE '%/" + row.get(0) + "' AND "
+                hasFraction.add(key + " LIKE '%/" + row.get(0) + "' AND "
                         + "TRIM(TRAILING '0' FROM sealed_amount) LIKE '%." + "_".repeat(decimals + 1) + "%'");
             }
         }
