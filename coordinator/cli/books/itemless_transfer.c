@@ -99,6 +99,9 @@ static bool needs_stop_in_record(struct cli *cli, struct named *named) {
     const struct transfer_record *record = &named->record;
     if (record->seal.size > 0)
         return record->due.size > 0 && record->state.size == 0 && lacks_item(cli, named, false);
+    /* The record refuses to stop a payment by hand, where the coordinator would report its item as cancelled. */
+    if (transfer_record_is(record, "confirmed"))
+        return true;
     bool is_unsent = record->state.size == 0 || transfer_record_is(record, "unsent");
     bool is_stopped = strcmp(buf_text(&record->verdict), "stopped") == 0;
     return (is_unsent || is_stopped) && lacks_item(cli, named, true);

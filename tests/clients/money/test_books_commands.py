@@ -207,7 +207,8 @@ def test_stop_before_the_release__takes_back_a_retry_that_no_worker_has_seen(mon
     month.ctl("cancel", transfer(month, "fraud"), *WHO).check(YES)
     assert month.release() == "finished"
     month.payer.work(month.kind, "no")
-    eventually(lambda: month.received() and month.problems("outbox_withdrawn"), 60, "the outbox has offered both")
+    month.await_counts(sent=1, dropped=1)
+    eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60, "a worker has seen both")
     assert month.received() == {"ok": [2]}
 
 

@@ -21,6 +21,9 @@ def test_page__pays_corrections_and_carries_small_and_negative_balances(own_plac
     def books(*words):
         return own_place.ctl_json("books", *words, app_database=shop.database.url(OWNER))
 
+    def has_open_correction():
+        return any(row["type"] == "correction" for row in books("entries", "settlement/royalties", "--open"))
+
     table = [line.split()[1:] for line in snippet("corrections.md", "months").splitlines()[1:]]
     with copied_shop(own_place, framework, SERVERS[server]) as shop:
         months = [month_before(month_before(shop.month)), month_before(shop.month), shop.month]
@@ -38,7 +41,7 @@ def test_page__pays_corrections_and_carries_small_and_negative_balances(own_plac
         for month, (_, correction, *_) in zip(months[1:], table[1:], strict=True):
             ctl(f"{correct} --amount {correction} --key {month}")
             ctl(redo.format(month))
-            shop.wait_for(lambda: not books("entries", "settlement/royalties", "--open"), "the redo has taken it")
+            shop.wait_for(lambda: not has_open_correction(), "the redo has taken the correction")
         for month in months:
             approver.approve(approver.wait_for_list(month))
         shop.wait_for(lambda: shop.payments(), "the seller is paid")
@@ -58,7 +61,7 @@ def test_page__pays_corrections_and_carries_small_and_negative_balances(own_plac
             shop.manage("shell", "-c", f"import django.db, leasehold\n{snippet_code}")
         assert [row["amount"] for row in books("entries", "settlement/royalties", "--open")] == ["1000"]
         admin = shop.database.admin
-        admin.query(ctl("leasectl books payments --view").stdout)
+        admin.query(ctl("leasectl books payments --view"))
         admin.query("CREATE TABLE bank_line (reference varchar(200), amount decimal(15, 2))")
         query = snippet("money.md", "reconcile").replace("2026-06", months[2])
         assert [tuple(row) for row in admin.query(query)] == [(payment["reference"], 1200, 0)]
