@@ -1010,6 +1010,8 @@ CREATE TABLE lease.transfer_payment (
   currency text,
   key_number integer,
   sendable_since timestamp with time zone,   -- the earliest time at which the bank may have got the present payment
+  difference text,   -- what was due less what was paid, as schema 42 or an older one last listed it
+  booked text,   -- the difference that an operator dismissed as booked under schema 42 or an older one, or the word unknown
   is_stopped boolean NOT NULL DEFAULT false,   -- an operator has cancelled or dismissed it, and has not taken that back
   is_reopened boolean NOT NULL DEFAULT false,   -- an operator has reopened its item, and no Sender has ended it since
   retried_after bigint,   -- the last fence before an operator asked for a payment

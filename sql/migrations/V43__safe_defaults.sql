@@ -20,7 +20,8 @@ UPDATE lease.lease l
                           WHEN EXISTS (SELECT FROM lease.transfer_payment t WHERE t.lease = l.lease AND t.kind = l.kind AND t.state = 'unsent')
                           THEN 'dropped' ELSE 'sent' END
  WHERE l.state = 'dead' AND (l.health).code = 'differs';
-ALTER TABLE lease.transfer_payment DROP COLUMN difference, DROP COLUMN booked;
+COMMENT ON COLUMN lease.transfer_payment.difference IS 'what was due less what was paid, as schema 42 or an older one last listed it';
+COMMENT ON COLUMN lease.transfer_payment.booked IS 'the difference that an operator dismissed as booked under schema 42 or an older one, or the word unknown';
 DROP FUNCTION IF EXISTS lease.adopt_differences(json, json);
 
 RESET ROLE;

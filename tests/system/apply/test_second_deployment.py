@@ -9,6 +9,7 @@ import pytest
 
 from adopters import application_on, other_than_in_place, states
 from leasectl import NO, PERMISSION, YES, Leasectl
+from mysql_guard import run_client
 from outboxes import app_on
 from postgres import program_folder
 from waiting import eventually
@@ -91,6 +92,19 @@ def test_database_that_an_operator_has_accepted__changes_the_kind(request, place
         application.edit("30/s", "35/s")
         application.apply(place, by=new).check(YES)
     assert setting(place, application.transfers, "rate") == 35 and listed(place, application) == []
+
+
+@pytest.mark.parametrize("application", ["mariadb", "mysql"], indirect=True)
+def test_dump_without_routines__is_completed_by_apply(request, place, application):
+    application.write("[application]\nname = {name}\n[transfers transfers-{tag}]\n[files files-{tag}]\n")
+    application.apply(place, by=application.admin).check(YES)
+    forward_once(place, application)
+    database = application.admin.database
+    with app_on(request.node.callspec.params["application"], request) as new:
+        new.load(run_client(database.server, "mysqldump", "--hex-blob", database.name))
+        application.apply(place, by=new).check(YES)
+        routines = "SELECT routine_name FROM information_schema.routines WHERE routine_schema = DATABASE() ORDER BY 1"
+        assert new.query(routines) == application.admin.query(routines)
 
 
 @on_postgresql
