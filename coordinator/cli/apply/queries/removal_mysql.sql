@@ -23,7 +23,8 @@ this: BEGIN
            AND HEX(REPLACE(grantee, '''', '')) NOT IN (SELECT HEX(definer) FROM information_schema.routines WHERE routine_schema IN ('lease_gate', 'lease_guard'))
         OR db = 'performance_schema' AND object = 'metadata_locks' AND is_named AND (is_local OR NOT (v_is_shared OR v_has_other_jobs))
         OR db = DATABASE() AND object REGEXP '^leasehold_(outbox|fate|forwarder|source)$'
-        OR db = DATABASE() AND object REGEXP '^leasehold_(job|due|transfer|return)$' AND (is_named OR @leasehold_drops_records)
+        OR db = DATABASE() AND object REGEXP '^leasehold_(job|due|transfer|return|returned|approval|account|entry|statement)$'
+           AND (is_named OR @leasehold_drops_records)
         OR db = DATABASE() AND privilege = 'EXECUTE' AND is_named AND NOT creates_routines
            AND (SELECT COUNT(*) FROM information_schema.routines WHERE routine_schema = DATABASE()) = 1
      GROUP BY grantee, db, object;
