@@ -76,7 +76,11 @@ class Deployment(contextlib.ExitStack):
         self.app.load(dump)
         self.was_restored = True
         self.waits.skip_silence_of_forwarder()
-        self.operate("outbox", "restored", "transfers").check(YES)
+        answer = self.operate("outbox", "restored", "transfers")
+        if "run 'leasectl apply'" in answer.err:  # The backup is from before an upgrade.
+            self.ctl("apply", self.folder / "leasehold.ini").check(YES)
+            answer = self.operate("outbox", "restored", "transfers")
+        answer.check(YES)
         self._start_forwarder()
 
     def install_anew(self):
