@@ -88,7 +88,7 @@ const struct cli_command command_books_entries = {
     .help = "PERIOD is the one that has taken the entry, and its origin is the one that it is about.\n"
             "\n"
             "  correction  somebody has booked it\n"
-            "  final       the same, and it lifts the minimum once\n"
+            "  final       the same, and it lifts the minimum once; a period that cannot pay adds one of 0\n"
             "  difference  its origin has paid another amount than was due\n"
             "  carried     the redo of its origin has changed a balance that a later period had taken over\n"
             "  reversal    the redo of its origin includes what a correction had made up for\n"

@@ -43,10 +43,12 @@ class Balance:
     is_final: bool = False
     """Whether an entry asks to pay the balance, even if it is below the minimum."""
 
-    def split(self, minimum: Decimal) -> tuple[Decimal, Decimal]:
-        """Returns what is paid, and what is carried. A later period may have paid what it took over, or deducted it."""
+    def split(self, minimum: Decimal | None) -> tuple[Decimal, Decimal]:
+        """Returns what is paid, and what is carried. Without a minimum, the period pays nobody."""
         total = EXACT.add(EXACT.add(self.brought, self.corrections), self.earned)
-        is_payable = total > 0 and (total >= minimum or self.is_final) and self.handed_on == 0
+        if minimum is None or self.handed_on != 0:  # A later period may have paid what it took over, or deducted it.
+            return ZERO, total
+        is_payable = total > 0 and (total >= minimum or self.is_final)
         return (total, ZERO) if is_payable else (ZERO, total)
 
 

@@ -87,7 +87,13 @@ class Entries:
     def take_open(self, period: str) -> None:
         """What the period itself has carried is left to a later one."""
         update = f"UPDATE {self._table} SET period = %s WHERE job = %s AND period = ''"
-        sql.change(self._driver, f"{update} AND NOT (type = 'carried' AND origin = %s)", period, self._job, period)
+        update += " AND NOT (type = 'carried' AND origin = %s) AND entry_key <> %s"
+        sql.change(self._driver, update, period, self._job, period, key_of_unpaid_final(period))
+
+
+def key_of_unpaid_final(period: str) -> str:
+    """Names the entry with which a period leaves it to a later one to pay a final balance."""
+    return f"~final/{period}"
 
 
 def timestamp() -> str:

@@ -17,7 +17,7 @@ from ..sealing.sealed_rows import Query
 from ..store import job_table, release_note, schema
 from ..store.job_store import JobStore
 from .balance import EXACT, ZERO, Balance, Minimums, text_of
-from .entries import Entries, Entry, EntryType
+from .entries import Entries, Entry, EntryType, key_of_unpaid_final
 from .statement_rows import PayeeRange, StatementRow, StatementRows
 
 _OWN_OPEN_CHANGES = "origin = %s AND period = '' AND type = 'carried'"
@@ -77,7 +77,7 @@ class StatementWriter:
         if earned:
             self._rows.insert_earned(earned)
             self._reverse_corrections()
-        if not self._is_released:  # A paid payee would not get a further entry.
+        if earned and not self._is_released:  # A paid payee would not get a further entry.
             self._entries.take_open(self._period)
         after: str | None = ""
         while after is not None:
@@ -114,13 +114,15 @@ class StatementWriter:
     def _write_range(self, payees: PayeeRange) -> None:
         stored = {row.payee: row for row in self._rows.read(payees.condition, *payees.values)}
         balances = self._read_balances(payees)
-        changed_rows, changed_balances = [], []
+        changed_rows, changed_balances, unpaid_finals = [], [], []
         for payee in stored.keys() | balances.keys():
             row = stored.get(payee)
             balance = balances[payee]
             currency = payee.rpartition("/")[2] if self._has_currency else None
             balance.earned = Decimal(row.earned) if row else self._zero_of(currency)
-            paid, carried = balance.split(self._minimums.of_currency(currency) if self._minimums else Decimal("Inf"))
+            paid, carried = balance.split(self._minimums.of_currency(currency) if self._minimums else None)
+            if balance.is_final and carried > 0:
+                unpaid_finals.append(Entry(payee, key_of_unpaid_final(self._period), EntryType.FINAL, ZERO))
             if row and paid == balance.earned and not (balance.brought or balance.corrections or balance.handed_on):
                 continue
             brought, corrections = text_of(balance.brought), text_of(balance.corrections)
@@ -131,6 +133,7 @@ class StatementWriter:
                 key = f"~carried/{self._chain.commits}"
                 changed_balances.append(Entry(payee, key, EntryType.CARRIED, change, origin=self._period))
         self._rows.write(changed_rows)
+        self._entries.add(unpaid_finals)
         if self._has_successor:
             self._entries.delete(f"{_OWN_OPEN_CHANGES} AND {payees.condition}", self._period, *payees.values)
             self._entries.add(changed_balances)
@@ -147,7 +150,7 @@ class StatementWriter:
         for entry in taken:
             balance = balances[entry.payee]
             balance.corrections = EXACT.add(balance.corrections, entry.amount)
-            balance.is_final |= entry.type is EntryType.FINAL and self._minimums is not None
+            balance.is_final |= entry.type is EntryType.FINAL
         return balances
 
     def _add_former(self, balances: defaultdict[str, Balance], payees: PayeeRange) -> None:

@@ -67,7 +67,9 @@ final class MemoryEntries extends EntryTable {
     @Override
     public void takeOpen(Connection connection, String job, String period) {
         for (Entry entry : entriesOf(job).toList()) {
-            if (isOpen(entry) && !isSelected(entry, Selection.OPEN_CHANGES, period)) {
+            boolean isLeftToLater = isSelected(entry, Selection.OPEN_CHANGES, period)
+                    || entry.key().equals(Entry.keyOfUnpaidFinal(period));
+            if (isOpen(entry) && !isLeftToLater) {
                 var taken = new Entry(entry.payee(), entry.key(), entry.type(), entry.amount(), entry.origin(), period,
                         entry.reason(), entry.author());
                 byJob.put(job, keyOf(entry.payee(), entry.key()), taken);

@@ -78,7 +78,7 @@ final class StatementWriter {
             statements.insertEarned(connection, store.run(), earned);
             reverseCorrections();
         }
-        if (!isReleased) { // A paid payee would not get a further entry.
+        if (earned != null && !isReleased) { // A paid payee would not get a further entry.
             entries.takeOpen(connection, job, period);
         }
         PayeeRange remaining = PayeeRange.ALL;
@@ -117,6 +117,7 @@ final class StatementWriter {
         }
         List<Row> changedRows = new ArrayList<>();
         List<Entry> changedBalances = new ArrayList<>();
+        List<Entry> unpaidFinals = new ArrayList<>();
         for (String payee : balances.keySet()) {
             Balance balance = balances.get(payee);
             String earned = earnings.get(payee);
@@ -125,6 +126,9 @@ final class StatementWriter {
             boolean isPayable = minimums != null && balance.isPayable(minimums.ofCurrency(currency));
             BigDecimal paid = isPayable ? balance.total() : BigDecimal.ZERO;
             BigDecimal carried = isPayable ? BigDecimal.ZERO : balance.total();
+            if (balance.isFinal && carried.signum() > 0) {
+                unpaidFinals.add(Entry.unpaidFinal(payee, period));
+            }
             if (earned != null && balance.hasOnlyEarnings() && carried.signum() == 0) {
                 continue; // The row that was inserted is right.
             }
@@ -137,6 +141,7 @@ final class StatementWriter {
         if (!changedRows.isEmpty()) {
             statements.write(connection, store.run(), changedRows);
         }
+        addEntries(unpaidFinals);
         if (hasSuccessor) {
             entries.delete(connection, job, Selection.OPEN_CHANGES, period, payees);
             addEntries(changedBalances);

@@ -25,6 +25,15 @@ public record Entry(String payee, String key, Type type, BigDecimal amount, Stri
         REVERSAL
     }
 
+    /** Returns the entry with which a period leaves it to a later one to pay a final balance. */
+    public static Entry unpaidFinal(String payee, String period) {
+        return new Entry(payee, keyOfUnpaidFinal(period), Type.FINAL, BigDecimal.ZERO, "", OPEN, "", "");
+    }
+
+    public static String keyOfUnpaidFinal(String period) {
+        return "~final/" + period;
+    }
+
     /** Returns the opposite of this correction, taken by the period that it is about. */
     public Entry reversed() {
         return new Entry(payee, "~reversed/" + key, Type.REVERSAL, amount.negate(), origin, origin, "", "");

@@ -79,7 +79,8 @@ public class EntryTable {
     /** What the period itself has carried is left to a later one. */
     public void takeOpen(Connection connection, String job, String period) throws SQLException {
         Dialect.query(connection, "UPDATE leasehold_entry SET period = ? WHERE job = ? AND period = '' "
-                + "AND NOT (type = 'carried' AND origin = ?)", period, job, period);
+                + "AND NOT (type = 'carried' AND origin = ?) AND entry_key <> ?", period, job, period,
+                Entry.keyOfUnpaidFinal(period));
     }
 
     /** Returns a query for the payee of each open entry that takes back what a period has paid or carried. */
