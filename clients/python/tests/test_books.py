@@ -197,6 +197,19 @@ def test_correction_that_no_period_could_pay__is_refused(released, job, options,
         leasehold.Books(job).correct(connection, **arguments)
 
 
+def test_payee_that_does_not_fit_a_numeric_id__is_refused_and_the_transaction_goes_on(payroll):
+    payroll.earn("1 70 note=A")
+    accounts = "SELECT id AS payee, note AS account FROM earning"
+    payroll.settle(seal=leasehold.Seal(payee="payee", amount="amount", account=accounts))
+    who = {"key": "1", "reason": "late", "author": "bo"}
+    with connected(payroll) as connection:
+        BOOKS.correct(connection, 1, 5, **who)
+        for payee in ("ann", "1x", "1.5", "9" * 20):
+            with pytest.raises(ValueError, match=f"invalid payee '{payee}'"):
+                BOOKS.correct(connection, payee, 5, **who)
+    assert Months(payroll, "-").read("entry", "payee, amount", "job = %s", f"{KIND}/pay") == [["1", "5"]]
+
+
 @pytest.mark.parametrize(("minimum", "currency"), [(-1, None), (0.5, None), (1000, "currency"), ({"KRW": 1}, None)])
 def test_minimum_that_does_not_fit_the_seal__is_refused(payroll, minimum, currency):
     with pytest.raises(ValueError, match="a seal's minimum"):

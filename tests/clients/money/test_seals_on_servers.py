@@ -80,6 +80,12 @@ def test_books_in_python(shop):
             books.test_account_with_two_currencies__covers_both_transfers(payroll)
 
 
+@pytest.mark.default_for("postgresql")
+def test_numeric_payee_in_python(shop):
+    with stack_of(shop, "driver") as stack, payroll_on(stack.database, shop.collation) as payroll:
+        books.test_payee_that_does_not_fit_a_numeric_id__is_refused_and_the_transaction_goes_on(payroll)
+
+
 def test_books_in_java(shop):
     environment = {"PAYROLL_DATABASE": shop.jdbc_url, "PAYROLL_PAYEE": f"varchar(40) {shop.collation}"}
     assert run_java("BooksTest", environment=environment) > len(books.rows("books", 5))

@@ -13,6 +13,7 @@ from ..store import job_table, schema, shared_sql
 DIGEST_CHARACTERS = 16  # A mark has so many characters of a digest, and then the account's last four.
 _UNCONFIRMED = "unconfirmed"  # The rows with this `seal` have the job as their `run`.
 _REPEATED = "repeated"  # It stands in for the mark of a payee who has several accounts.
+_DOES_NOT_FIT = ("22P02", "22003")  # A text is no value of the type, or is out of its range.
 
 
 class AccountQuery(NamedTuple):
@@ -106,10 +107,30 @@ class Accounts:
     def read(self, payee: str) -> Account | None:
         """Returns None unless the query has exactly one row for the payee."""
         columns = f"{self._as_text('payee')}, {self._as_text('account', length='')}, {self._mark_expression()}"
-        rows = sql.rows(self._driver, f"SELECT {columns} FROM {self._declared} WHERE payee = {self._mark}", [payee])
+        rows = self._look_up(f"SELECT {columns} FROM {self._declared} WHERE payee = {self._mark}", payee)
         texts = [list(map(sql.text_of, row)) for row in rows]
         accounts = [Account(number, mark) for found, number, mark in texts if found == payee]  # MySQL compares loosely.
         return accounts[0] if len(accounts) == 1 else None
+
+    def _look_up(self, query: str, payee: str) -> list[tuple[Any, ...]]:
+        """PostgreSQL aborts the transaction if the payee does not fit the column's type. Such a payee has no row."""
+        driver = self._driver
+        may_abort = self._dialect == sql.POSTGRESQL and (
+            not sql.is_autocommit(driver) or sql.status(driver) == sql.OPEN
+        )
+        if may_abort:
+            sql.rows(driver, "SAVEPOINT leasehold_payee")
+        try:
+            rows = sql.rows(driver, query, [payee])
+        except Exception as error:
+            if sql.sqlstate(error) not in _DOES_NOT_FIT:
+                raise
+            rows = []
+            if may_abort:
+                sql.rows(driver, "ROLLBACK TO leasehold_payee")
+        if may_abort:
+            sql.rows(driver, "RELEASE leasehold_payee")
+        return rows
 
     def _as_text(self, value: str, length: str = "(200)") -> str:
         """Without a length, MySQL would group the payees as long texts, on its disk."""

@@ -118,6 +118,22 @@ class BooksTest {
     }
 
     @Test
+    void aPayeeThatDoesNotFitANumericIdIsRefusedAndTheTransactionGoesOn() {
+        try (var payroll = new Payroll()) {
+            payroll.earn("1 70 note=A");
+            sealWithAccounts(payroll, "SELECT id AS payee, note AS account FROM earning");
+            Books books = payroll.client.books("pay");
+            payroll.transact(connection -> {
+                books.correct(connection, correction("1", "5"));
+                for (String payee : List.of("ann", "1x", "1.5", "9".repeat(20))) {
+                    assertRefused("invalid payee '" + payee, () -> books.correct(connection, correction(payee, "5")));
+                }
+            });
+            assertEquals(List.of("1 5"), payroll.query("SELECT payee, amount FROM leasehold_entry"));
+        }
+    }
+
+    @Test
     void anOptionThatDoesNotFitTheSealIsRefused() {
         try (var payroll = new Payroll()) {
             for (String minimum : List.of("-1", "1,000", "1 KRW")) {

@@ -3,6 +3,7 @@ package leasehold.internal.job.books;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.Pattern;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
@@ -20,6 +21,8 @@ import leasehold.internal.text.Messages;
 public record AccountQuery(String sql) {
     private static final int DIGEST_CHARACTERS = 16;
     private static final Pattern FORM = Pattern.compile("(?is)select\\b.*\\bpayee\\b");
+    /** A text is no value of the type, in PostgreSQL's or H2's words, or is out of its range. */
+    private static final Set<String> DOES_NOT_FIT = Set.of("22P02", "22018", "22003");
     private static final String MARK_H2 = "CASE WHEN CAST(account AS VARCHAR) <> '' THEN "
             + "LEFT(RAWTOHEX(HASH('SHA-256', STRINGTOUTF8(CONCAT(payee, '/', account)))), " + DIGEST_CHARACTERS + ") "
             + "|| RIGHT(CAST(account AS VARCHAR), 4) ELSE '' END";
@@ -48,14 +51,37 @@ public record AccountQuery(String sql) {
         String account = dialect == Dialect.MYSQL ? "CAST(account AS CHAR CHARACTER SET utf8mb4)"
                 : "CAST(account AS VARCHAR)";
         String columns = payeeText("payee", dialect) + ", " + account + ", " + markOf(dialect);
-        // An untyped parameter takes the column's type, so PostgreSQL uses the index of a numeric id.
-        Object parameter = dialect == Dialect.POSTGRESQL ? new UntypedText(payee) : payee;
-        List<Account> found = Dialect.query(connection, "SELECT " + columns + from() + " WHERE payee = ?", parameter)
-                .stream()
+        String query = "SELECT " + columns + from() + " WHERE payee = ?";
+        List<Account> found = lookUp(connection, query, payee).stream()
                 .filter(row -> payee.equals(row.get(0))) // The server may compare loosely.
                 .map(row -> new Account(row.get(1), row.get(2)))
                 .toList();
         return found.size() == 1 ? found.get(0) : null;
+    }
+
+    /** A payee that does not fit the column's type has no row. On PostgreSQL, it would abort the transaction. */
+    private static List<List<String>> lookUp(Connection connection, String query, String payee) throws SQLException {
+        boolean isPostgresql = Dialect.of(connection) == Dialect.POSTGRESQL;
+        boolean mayAbort = isPostgresql && !connection.getAutoCommit();
+        if (mayAbort) {
+            Dialect.query(connection, "SAVEPOINT leasehold_payee");
+        }
+        List<List<String>> rows = List.of();
+        try {
+            // An untyped parameter takes the column's type, so PostgreSQL uses the index of a numeric id.
+            rows = Dialect.query(connection, query, isPostgresql ? new UntypedText(payee) : payee);
+        } catch (SQLException error) {
+            if (!DOES_NOT_FIT.contains(String.valueOf(error.getSQLState()))) {
+                throw error;
+            }
+            if (mayAbort) {
+                Dialect.query(connection, "ROLLBACK TO leasehold_payee");
+            }
+        }
+        if (mayAbort) {
+            Dialect.query(connection, "RELEASE leasehold_payee");
+        }
+        return rows;
     }
 
     /**
