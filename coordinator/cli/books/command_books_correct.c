@@ -2,6 +2,7 @@
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/appdb/transfer_record.h"
 #include "coordinator/cli/books/books.h"
+#include "coordinator/cli/books/minor_units.h"
 #include "coordinator/cli/cli_query.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/messages/word.h"
@@ -56,6 +57,7 @@ static bool require_finished(struct books *books, const char *period, struct err
 static bool check(struct books *books, const struct correction *correction, struct error *error) {
     struct buf currency = BUF_INIT;
     bool is_ok = books_check_payee(books, correction->payee, &currency, error) &&
+                 minor_units_check(buf_text(&correction->amount), buf_text(&currency), error) &&
                  (*correction->corrects == '\0' || require_finished(books, correction->corrects, error));
     buf_release(&currency);
     return is_ok;

@@ -5,6 +5,7 @@
 #include "coordinator/cli/appdb/transfer_record.h"
 #include "coordinator/cli/books/books.h"
 #include "coordinator/cli/books/itemless_transfer.h"
+#include "coordinator/cli/books/minor_units.h"
 #include "coordinator/cli/cli_query.h"
 #include "coordinator/report/text.h"
 #include "coordinator/report/transfer_states.h"
@@ -30,6 +31,18 @@ struct verdict {
 
 static bool is(const struct verdict *verdict, const char *name) {
     return strcmp(verdict->type->name, name) == 0;
+}
+
+/* A fraction would become a difference that no later period could pay. A currency follows the name's payee. */
+static bool check_decimals(const struct verdict *verdict, struct error *error) {
+    if (verdict->amount == NULL || !transfer_record_is_name(verdict->reference))
+        return true;
+    const char *slash = strrchr(verdict->reference, '/');
+    struct buf without_last = BUF_INIT;
+    buf_append(&without_last, verdict->reference, (size_t)(slash - verdict->reference));
+    bool has_currency = transfer_record_is_name(buf_text(&without_last));
+    buf_release(&without_last);
+    return !has_currency || minor_units_check(verdict->amount, slash + 1, error);
 }
 
 static bool read_verdict(const struct arguments *arguments, struct verdict *verdict, struct error *error) {
@@ -58,7 +71,8 @@ static bool read_verdict(const struct arguments *arguments, struct verdict *verd
         !word_check_who(arguments, error) || !word_read_who(arguments, &actor, &verdict->reason, error))
         return false;
     buf_appendf(&verdict->who, "%s: %s", actor, verdict->reason);
-    return listing_split_lease(arguments->words[0], verdict->kind, &verdict->reference, error);
+    return listing_split_lease(arguments->words[0], verdict->kind, &verdict->reference, error) &&
+           check_decimals(verdict, error);
 }
 
 static enum cli_exit fail_in_record(struct cli *cli, const struct error *error) {

@@ -7,6 +7,7 @@ import pytest
 
 from leasectl import NO, USAGE, YES
 from payers import KIND, leasehold, payer_of
+from rule_tables import rows as rules
 from sealed_months import WHO, sealed
 from waiting import eventually
 
@@ -71,7 +72,10 @@ def test_payments__outlast_a_redo_and_its_differences_are_booked_once(month):
     assert month.release() == "finished"
     month.await_counts(sent=2)
     assert payments(month, "seal", "approver", "method", "account") == paid
-    assert month.differences() == {"gone": "-5", ODD: "9.75"}
+    assert {row["payee"]: list(row.values())[1:] for row in books(month, "differences").json} == {
+        "gone": ["0", "5", "0", "-5"],
+        ODD: ["90.25", "80.50", "0", "9.75"],
+    }
     for _ in range(2):
         if report := month.reported().get("differences"):
             month.follow(report, "--book")
@@ -142,6 +146,48 @@ def test_correction__is_booked_once_and_a_debt_is_carried(month):
     month.await_counts(sent=1)
     assert month.received() == {"bo": [70]}
     assert books(month, "statement", "--payee", "ann").json[0]["carried"] == "-30"
+
+
+def correct_in(month, payee, amount):
+    options = ["--payee", payee, "--amount", amount, "--key", amount]
+    return books(month, "correct", *options, *WHO, name=f"{KIND}/{month.job}")
+
+
+def test_correction__has_the_decimals_of_its_currency(month):
+    sealed(month, {"ann": 70}, currency="status")
+    month.release(seal="another")
+    for _, codes, amounts in (row for row in rules("seals", 3) if row[0] == "unit"):
+        payable, *fractions = amounts.split()
+        for code in codes.split():
+            correct_in(month, f"ann/{code}", payable).check(YES)
+            for fraction in fractions:
+                assert f"{code} has" in correct_in(month, f"ann/{code}", fraction).check(USAGE).err
+    for _, codes in (row for row in rules("seals", 2) if row[0] in ("code", "word")):
+        for code in codes.split():
+            correct_in(month, f"ann/{code}", "-1.0005").check(USAGE)
+
+
+@pytest.mark.default_for("postgresql")
+def test_fraction_that_no_bank_can_pay__is_not_recorded(month):
+    def by_hand(amount):
+        return month.ctl(
+            "transfer", "resolve", transfer(month, "ann/KRW"), "--paid-elsewhere", "--amount", amount, *WHO
+        )
+
+    sealed(month, {"ann": 70}, currency="status")
+    month.release(seal="another")
+    assert "KRW has 0 decimals" in correct_in(month, "ann/KRW", "0.5").check(USAGE).err
+    assert "KRW has 0 decimals" in by_hand("69.5").check(USAGE).err
+    assert (books(month, "entries", "--open").json, payments(month)) == ([], [])
+    by_hand("69.00").check(YES)
+
+
+def test_correction__needs_a_payee_that_fits_a_numeric_id(month):
+    sealed(month, {"1": 70}, account="SELECT id AS payee, payee AS account FROM earning")
+    month.release(seal="another")
+    for payee in ("ann", "1x", "9" * 20):
+        assert f"no payee '{payee}'" in correct_in(month, payee, "5").check(NO).err
+    correct_in(month, "1", "5").check(YES)
 
 
 @pytest.mark.default_for("postgresql")
