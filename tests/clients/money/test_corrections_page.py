@@ -9,6 +9,26 @@ from example_database import OWNER
 from example_shops import SERVERS, add_sellers, copied_shop, sell
 from own_corrections import add_minimum, month_before
 from pages import snippet
+from processes import run
+
+CORRECTING = """package shop;
+import java.math.BigDecimal;
+import leasehold.*;
+import org.springframework.boot.context.event.ApplicationReadyEvent;
+import org.springframework.context.event.EventListener;
+import org.springframework.transaction.support.TransactionTemplate;
+
+@org.springframework.stereotype.Component
+record Correcting(Leasehold leasehold, TransactionTemplate transactions) {
+    @EventListener
+    void correct(ApplicationReadyEvent event) {
+        if (event.getApplicationContext().getEnvironment().containsProperty("correct")) {
+            transactions.executeWithoutResult(status -> { SNIPPET });
+            System.exit(0);
+        }
+    }
+}
+"""
 
 
 @pytest.mark.parametrize("server", ["postgresql", "mysql"])
@@ -29,6 +49,10 @@ def test_page__pays_corrections_and_carries_small_and_negative_balances(own_plac
         months = [month_before(month_before(shop.month)), month_before(shop.month), shop.month]
         shop.month, approver = months[0], Approver(shop)
         add_minimum(framework, shop.source)
+        correction_code = snippet("corrections.md", f"{framework}-correct").replace("2026-06", months[2])
+        if framework == "spring":
+            source = CORRECTING.replace("SNIPPET", correction_code)
+            (shop.source / "src/main/java/shop/Correcting.java").write_text(source, encoding="utf-8")
         shop.set_up()
         add_sellers(shop, 503)
         for month, amount in zip(months, (1000, 0, 2000), strict=True):
@@ -53,12 +77,15 @@ def test_page__pays_corrections_and_carries_small_and_negative_balances(own_plac
         (payment,) = books("payments", "settlement/royalties", "--payee", "17")
         assert (payment["approver"], payment["account"], float(payment["amount"])) == ("ann", "t-17", 1200)
 
+        if framework == "django":
+            shop.manage("shell", "-c", f"import django.db, leasehold\n{correction_code}")
+        else:
+            run(shop.command("--correct", "--server.port=0"), env=shop.environment())
+        (entry,) = books("entries", "settlement/royalties", "--open")
+        assert (entry["payee"], entry["amount"], entry["origin"], entry["author"]) == ("17", "1000", months[2], "ann")
         for page, block in (("money.md", "payments"), ("corrections.md", "differences"), ("corrections.md", "command")):
             for command in snippet(page, block).splitlines():
                 ctl(command)
-        if framework == "django":
-            snippet_code = snippet("corrections.md", "django-correct").replace("2026-06", months[2])
-            shop.manage("shell", "-c", f"import django.db, leasehold\n{snippet_code}")
         assert [row["amount"] for row in books("entries", "settlement/royalties", "--open")] == ["1000"]
         admin = shop.database.admin
         admin.query(ctl("leasectl books payments --view"))
