@@ -20,7 +20,8 @@ SENDS_MAX = 25
 
 def begin(row: TransferRow, facts: TransferFacts) -> Step:
     """Returns the first step for a record in that state."""
-    is_known_here = facts.due is not None or Decimal(row.amount) != 0 or row.verdict == STOPPED
+    is_stopped_here = row.state is State.REFUSED or row.verdict == STOPPED  # Before the release, it has no amount.
+    is_known_here = facts.due is not None or Decimal(row.amount) != 0 or is_stopped_here
     if facts.coordinator.reopened and not facts.is_in_outbox and is_known_here:
         return ENQUEUE_AGAIN
     notice = notice_of(row, facts)

@@ -46,7 +46,9 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
 
     /** Returns the step that follows from the record. */
     TransferStep begin(TransferRow stored) {
-        boolean isKnownHere = facts.due() != null || signOf(stored.amount()) != 0 || isStoppedEarly(stored);
+        // Before the release, such a record has no amount.
+        boolean isStoppedHere = stored.state() == TransferState.REFUSED || isStoppedEarly(stored);
+        boolean isKnownHere = facts.due() != null || signOf(stored.amount()) != 0 || isStoppedHere;
         if (facts.coordinator().isReopened() && !facts.isInOutbox() && isKnownHere) {
             return TransferStep.ENQUEUE_AGAIN;
         }
