@@ -74,7 +74,10 @@ public final class ShopHost extends Clock {
 
     private static Map<String, Object> describe(SealedList list) {
         Map<String, String> amounts = new HashMap<>();
-        list.payments().forEach(payment -> amounts.put(payment.payee(), payment.amount().toPlainString()));
+        for (var payment : list.payments()) {
+            String key = payment.currency() == null ? payment.payee() : payment.payee() + "/" + payment.currency();
+            amounts.put(key, payment.amount().toPlainString());
+        }
         return Map.of("seal", list.seal(), "amounts", amounts, "warnings", list.warnings());
     }
 

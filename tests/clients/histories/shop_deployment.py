@@ -24,6 +24,10 @@ from waiting import eventually
 
 UNUSED_CLASSES = ("FileCleanup", "SellerController", "Security")
 TIMER_INTERVAL = datetime.timedelta(minutes=10)
+SENDERS = {
+    "django": ("transfers.py", "Sender(send, find=bank.find,", "Sender(leasehold.to_batch_file,"),
+    "spring": ("Transfers.java", "new Sender(this::send).find(bank::find)", "Sender.forBatchFiles()"),
+}
 
 
 class ShopDeployment(Deployment):
@@ -37,8 +41,8 @@ class ShopDeployment(Deployment):
         self.job_file = self.source / ("shop/jobs.py" if client == "python" else "src/main/java/shop/Royalties.java")
         self.now = None
         self.version = 1
-        self.has_books = False
-        """Whether Leasehold keeps the corrections and balances, and not the application."""
+        self.change_example = own_corrections.follow
+        self.is_sender_for_files = self.has_made_files = False
 
     def open_shop(self, first_month):
         self.first_month = first_month
@@ -58,13 +62,19 @@ class ShopDeployment(Deployment):
 
     def copy_example(self):
         shutil.copytree(release.ROOT / "examples" / self.framework, self.source)
-        add_corrections = own_corrections.add_minimum if self.has_books else own_corrections.follow
-        add_corrections(self.framework, self.source)
+        self.change_example(self.framework, self.source)
 
     def deploy(self):
         """The new version's watched query has one more condition, which is always true."""
-        edit(self.job_file, *self._rewording())
+        self._replace_job(*self._rewording())
         self.version += 1
+
+    def switch_sender(self):
+        """Deploys the Sender for batch files in place of the one that calls the bank, or the other way round."""
+        file, for_bank, for_files = SENDERS[self.framework]
+        old, new = (for_files, for_bank) if self.is_sender_for_files else (for_bank, for_files)
+        edit(self.job_file.with_name(file), old, new)
+        self.is_sender_for_files, self.has_made_files = not self.is_sender_for_files, True
         self.restart()
 
     def change_calendar(self, every, first):
@@ -75,11 +85,17 @@ class ShopDeployment(Deployment):
             self._replace_job(r"Every\.[A-Z]+", f"Every.{every.upper()}")
 
     def fire_timer(self):
+        refusal = self.call_jobs()
+        self.await_transfers()
+        return refusal
+
+    def call_jobs(self):
         """Returns the error of a call that was refused."""
         self.now += TIMER_INTERVAL
-        refusal = self.call("timer", self.now.isoformat())
+        return self.call("timer", self.now.isoformat())
+
+    def await_transfers(self):
         eventually(self._have_transfers_ended, 180, "no transfer waits")
-        return refusal
 
     def read_statement(self):
         return json.loads(request("GET", f"{self.bank_url}/transfers")[1], parse_float=Decimal)
@@ -99,8 +115,8 @@ class ShopDeployment(Deployment):
 
     def _rewording(self):
         if self.framework == "django":
-            return "Sale.objects", f"Sale.objects.exclude(id=-{self.version})"
-        return " GROUP BY seller_id", f" AND id <> -{self.version} GROUP BY seller_id"
+            return r"Sale\.objects", f"Sale.objects.exclude(id=-{self.version})"
+        return " GROUP BY", f" AND id <> -{self.version} GROUP BY"
 
     def _replace_job(self, pattern, new):
         own_corrections.rewrite(self.job_file, pattern, new)

@@ -39,7 +39,7 @@ def read_list(month):
     sealed = client.sealed_list("royalties", month)
     if sealed is None:
         return None
-    amounts = {payment.payee: str(payment.amount) for payment in sealed.payments}
+    amounts = {"/".join(filter(None, (one.payee, one.currency))): str(one.amount) for one in sealed.payments}
     return {"seal": sealed.seal, "amounts": amounts, "warnings": sealed.warnings}
 
 

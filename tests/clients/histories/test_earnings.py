@@ -5,7 +5,7 @@ import datetime
 
 import pytest
 
-from books_search import BooksSearch
+from books_search import BooksSearch, DistributorSearch
 from earnings_search import EarningsSearch, random_steps
 from leasectl import YES
 from operators import Operator
@@ -22,8 +22,13 @@ KNOWN = {
     "reworded": "month pay deploy timer sales:0",
     "last-compared-month": "month month month pay sales:2 month",
     "redo-of-an-old-month": "month month month month month pay rates redo:4",
+    "stop-restored-and-ended": "month sales:0 backup stop:0 restore clear advice",
 }
-SAMPLE = "month approve sales:0 timer correct redo:0 pay advice month backup pay restore pay interrupted rates redo:1"
+SAMPLES = {
+    "sales": "month approve sales:0 timer correct redo:0 pay advice month backup pay restore interrupted rates redo:1",
+    "payments": "month stop:0 hand:0 pay advice switch month backup stop:0 hand:0 pay restore clear rates redo:1",
+}
+SEARCHES = {"distributor": DistributorSearch, "recipe": EarningsSearch}
 
 
 @pytest.fixture
@@ -52,13 +57,10 @@ def check(shop_on, folder, seeded):
 
 
 @pytest.mark.parametrize("stack", ["python on postgresql", "java on mariadb"], ids=["django-shop", "spring-shop"])
-def test_sample(check, stack):
-    check(SAMPLE.split(), stack, sellers=24)
-
-
-@pytest.mark.parametrize("stack", ["python on postgresql", "java on mariadb"], ids=["django-shop", "spring-shop"])
-def test_job_with_corrections_of_its_own(check, stack):
-    check(SAMPLE.split(), stack, sellers=24, search=EarningsSearch)
+@pytest.mark.parametrize("job", SEARCHES)
+@pytest.mark.parametrize("name", SAMPLES)
+def test_sample(check, name, job, stack):
+    check(SAMPLES[name].split(), stack, sellers=24, search=SEARCHES[job])
 
 
 @pytest.mark.parametrize("stack", STACKS[:2], ids=["django-shop", "spring-shop"])
@@ -68,8 +70,9 @@ def test_known_order(check, name, stack):
 
 
 @pytest.mark.parametrize("number", range(len(STACKS)))
-def test_random_order(check, seeded, number):
-    check(random_steps(seeded, months=4), STACKS[number], sellers=60)
+@pytest.mark.parametrize("job", SEARCHES)
+def test_random_order(check, seeded, job, number):
+    check(random_steps(seeded, months=4), STACKS[number], sellers=60, search=SEARCHES[job])
 
 
 @pytest.mark.parametrize("stack", STACKS[2:], ids=["django-shop", "spring-shop"])
