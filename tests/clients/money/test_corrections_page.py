@@ -7,28 +7,55 @@ import pytest
 from example_approver import Approver
 from example_database import OWNER
 from example_shops import SERVERS, add_sellers, copied_shop, sell
-from own_corrections import add_minimum, month_before
+from own_corrections import add_minimum, month_before, rewrite
 from pages import snippet
-from processes import run
 
-CORRECTING = """package shop;
-import java.math.BigDecimal;
+LATE_AMOUNT = 500
+LINES_MAX = 5
+DJANGO_IMPORT = """import django.db, leasehold
+from shop.jobs import share_of
+from shop.models import Payout, Sale
+sale = Sale.objects.get(amount=%d)
+%s"""
+SPRING_IMPORT = """package shop;
+import java.math.*;
 import leasehold.*;
-import org.springframework.boot.context.event.ApplicationReadyEvent;
-import org.springframework.context.event.EventListener;
-import org.springframework.transaction.support.TransactionTemplate;
-
 @org.springframework.stereotype.Component
-record Correcting(Leasehold leasehold, TransactionTemplate transactions) {
-    @EventListener
-    void correct(ApplicationReadyEvent event) {
-        if (event.getApplicationContext().getEnvironment().containsProperty("correct")) {
-            transactions.executeWithoutResult(status -> { SNIPPET });
-            System.exit(0);
+class LateSales {
+    @org.springframework.beans.factory.annotation.Autowired Leasehold leasehold;
+    @org.springframework.beans.factory.annotation.Autowired Payouts payouts;
+    @org.springframework.beans.factory.annotation.Autowired Sales sales;
+
+    @org.springframework.scheduling.annotation.Scheduled(fixedDelay = 500)
+    @org.springframework.transaction.annotation.Transactional
+    public void book() {
+        for (Sale sale : sales.findAll()) {
+            if (sale.getAmount().intValue() == %d) {
+                %s
+            }
         }
     }
+}"""
+SPRING_MEMBERS = {
+    "Payouts": "Payout findByPeriodAndSellerId(String period, long sellerId);",
+    "Payout": "BigDecimal getRate() { return rate; }",
+    "Sale": """Long getId() { return id; }
+        Seller getSeller() { return seller; }
+        BigDecimal getAmount() { return amount; }""",
 }
-"""
+
+
+def late_sale_code(framework, month):
+    code = snippet("corrections.md", f"{framework}-correct").replace("2026-06", month)
+    assert len(code.splitlines()) <= LINES_MAX
+    return (DJANGO_IMPORT if framework == "django" else SPRING_IMPORT) % (LATE_AMOUNT, code)
+
+
+def add_spring_import(source, month):
+    code = source / "src/main/java/shop"
+    (code / "LateSales.java").write_text(late_sale_code("spring", month))
+    for name, members in SPRING_MEMBERS.items():
+        rewrite(code / f"{name}.java", r"(?=}\n\Z)", members)
 
 
 @pytest.mark.parametrize("server", ["postgresql", "mysql"])
@@ -44,15 +71,16 @@ def test_page__pays_corrections_and_carries_small_and_negative_balances(own_plac
     def has_open_correction():
         return any(row["type"] == "correction" for row in books("entries", "settlement/royalties", "--open"))
 
+    def read_open_amounts():
+        return sorted(float(row["amount"]) for row in books("entries", "settlement/royalties", "--open"))
+
     table = [line.split()[1:] for line in snippet("corrections.md", "months").splitlines()[1:]]
     with copied_shop(own_place, framework, SERVERS[server]) as shop:
         months = [month_before(month_before(shop.month)), month_before(shop.month), shop.month]
         shop.month, approver = months[0], Approver(shop)
         add_minimum(framework, shop.source)
-        correction_code = snippet("corrections.md", f"{framework}-correct").replace("2026-06", months[2])
         if framework == "spring":
-            source = CORRECTING.replace("SNIPPET", correction_code)
-            (shop.source / "src/main/java/shop/Correcting.java").write_text(source, encoding="utf-8")
+            add_spring_import(shop.source, months[2])
         shop.set_up()
         add_sellers(shop, 503)
         for month, amount in zip(months, (1000, 0, 2000), strict=True):
@@ -77,16 +105,15 @@ def test_page__pays_corrections_and_carries_small_and_negative_balances(own_plac
         (payment,) = books("payments", "settlement/royalties", "--payee", "17")
         assert (payment["approver"], payment["account"], float(payment["amount"])) == ("ann", "t-17", 1200)
 
-        if framework == "django":
-            shop.manage("shell", "-c", f"import django.db, leasehold\n{correction_code}")
-        else:
-            run(shop.command("--correct", "--server.port=0"), env=shop.environment())
-        (entry,) = books("entries", "settlement/royalties", "--open")
-        assert (entry["payee"], entry["amount"], entry["origin"], entry["author"]) == ("17", "1000", months[2], "ann")
         for page, block in (("money.md", "payments"), ("corrections.md", "differences"), ("corrections.md", "command")):
             for command in snippet(page, block).splitlines():
                 ctl(command)
-        assert [row["amount"] for row in books("entries", "settlement/royalties", "--open")] == ["1000"]
+        sell(shop, months[2], 17, LATE_AMOUNT)
+        if framework == "django":
+            shop.manage("shell", "-c", late_sale_code(framework, months[2]))
+        shop.wait_for(lambda: read_open_amounts() == [350, 1000], "both corrections are booked", 60)
+        entries = books("entries", "settlement/royalties", "--open")
+        assert {(row["payee"], row["origin"], row["author"]) for row in entries} == {("17", months[2], "ann")}
         admin = shop.database.admin
         admin.query(ctl("leasectl books payments --view"))
         admin.query("CREATE TABLE bank_line (reference varchar(200), amount decimal(15, 2))")
