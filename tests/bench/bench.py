@@ -17,6 +17,7 @@ import tempfile
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../clients/support"))
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../clients/money"))
 
+import books_costs
 import bulk_costs
 import example_costs
 import job_costs
@@ -238,8 +239,8 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "bulk": bulk_costs.bulk, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "items": items_against_release, "ctl": ctl, "aged": aged, "restored": restored, "runs": runs, "outbox": outbox, "files": files, "outage": outage, "files-against": files_against_the_last, "outbox-against": outbox_against_the_last} | job_costs.PARTS | transfer_costs.PARTS | example_costs.PARTS
-BY_NAME = ("guard", "bulk", "mysql", "fence", "workers", "items", "ctl", "aged", "restored", "runs", "outbox", "files", "outage", "files-against", "outbox-against", *job_costs.PARTS, *transfer_costs.PARTS, *example_costs.PARTS)      # run only when asked for
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "bulk": bulk_costs.bulk, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "items": items_against_release, "ctl": ctl, "aged": aged, "restored": restored, "runs": runs, "outbox": outbox, "files": files, "outage": outage, "files-against": files_against_the_last, "outbox-against": outbox_against_the_last} | job_costs.PARTS | transfer_costs.PARTS | example_costs.PARTS | books_costs.PARTS
+BY_NAME = ("guard", "bulk", "mysql", "fence", "workers", "items", "ctl", "aged", "restored", "runs", "outbox", "files", "outage", "files-against", "outbox-against", *job_costs.PARTS, *transfer_costs.PARTS, *example_costs.PARTS, *books_costs.PARTS)      # run only when asked for
 
 
 def show(found):

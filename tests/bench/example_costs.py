@@ -46,11 +46,13 @@ def add_java_program(source):
 
 
 @contextlib.contextmanager
-def shop_without_sales(bench, framework, server, sellers, tree=release.ROOT, has_minimum=False):
+def shop_without_sales(bench, framework, server, sellers, tree=release.ROOT, has_minimum=False, change=None):
     with contextlib.closing(bench.place()) as place, copied_shop(place, framework, SERVERS[server], tree) as shop:
         place.coordinator().start()
         if has_minimum:
             add_minimum(framework, shop.source)
+        if change:
+            change(shop.source)
         if framework == "spring":
             add_java_program(shop.source)
         else:
@@ -155,8 +157,14 @@ def add_years(shop, years):
         add_entries(shop, period, 10)
         rows = f"SELECT 'settlement/royalties/{period}', CONCAT(id, ''), '0', '0', '700', '700', '0' FROM seller"
         admin.query(f"INSERT INTO leasehold_statement {rows}")
-    tables = "leasehold_entry, leasehold_statement"
-    admin.query(f"ANALYZE TABLE {tables}" if isinstance(shop.database, OnMysql) else f"VACUUM ANALYZE {tables}")
+        rows = f"SELECT 'settlement/royalties/{period}', 'a seal', CONCAT(id, ''), 'a mark' FROM seller"
+        admin.query(f"INSERT INTO leasehold_account {rows}")
+    analyze(shop, "leasehold_entry, leasehold_statement, leasehold_account")
+
+
+def analyze(shop, tables):
+    is_mysql = isinstance(shop.database, OnMysql)
+    shop.database.admin.query(f"ANALYZE TABLE {tables}" if is_mysql else f"VACUUM ANALYZE {tables}")
 
 
 def books(bench):
@@ -189,17 +197,19 @@ def books(bench):
     yield worst("example_books_5_years_vs_1", aged)
 
 
-def memory(bench):
+def memory(bench, row, has_books):
     cases = {}
     for label, framework, server in cases_of(bench):
         megabytes = []
         for sellers in (sellers_of(bench) // 10, sellers_of(bench)):
-            with shop_without_sales(bench, framework, server, sellers) as shop:
+            with shop_without_sales(bench, framework, server, sellers, has_minimum=has_books) as shop:
                 add_sales(shop, SALES_OF_A_SELLER)
+                if has_books:
+                    add_entries(shop, "", 10)
                 megabytes.append(settle_anew(shop, start_program(shop), "settle").megabytes)
         small, large = megabytes
         cases[label] = large / small, f"{large:.0f} MB against {small:.0f}"
-    yield worst("example_memory_10x_vs_1x", cases)
+    yield worst(row, cases)
 
 
 def start_slow_bank(shop):
@@ -309,6 +319,7 @@ PARTS = {
     "example-watch": lambda bench: jobs_of(bench, release.source(release.VERSIONS["0.7.0"]), "watch"),
     "example-transfers": transfers,
     "example-books": books,
-    "example-memory": memory,
+    "example-books-memory": lambda bench: memory(bench, "example_books_memory_10x_vs_1x", has_books=True),
+    "example-memory": lambda bench: memory(bench, "example_memory_10x_vs_1x", has_books=False),
     "example-page": approval_page,
 }
