@@ -131,7 +131,7 @@ struct command_item {
 /* What a forwarder announces. Its texts are NULL if absent. */
 struct command_outbox {
     const char *place, *origin, *server, *name, *was;
-    int64_t mark, known, highest_fence, late_ms, refused;
+    int64_t mark, known, highest_fence, late_ms, refused, copied;
     int resumes;
 };
 

@@ -99,7 +99,8 @@ void command_say_nothing(struct command *command) {
     command->job = command->progress = command->code = NULL;
     command->calendar = (struct command_calendar){.late_ms = COMMAND_ABSENT, .highest_fence = COMMAND_ABSENT, .approve_ms = COMMAND_ABSENT};
     command->outbox = (struct command_outbox){.mark = COMMAND_ABSENT, .known = COMMAND_ABSENT, .highest_fence = COMMAND_ABSENT,
-                                              .late_ms = COMMAND_ABSENT, .refused = COMMAND_ABSENT, .resumes = COMMAND_ABSENT};
+                                              .late_ms = COMMAND_ABSENT, .refused = COMMAND_ABSENT, .copied = COMMAND_ABSENT,
+                                              .resumes = COMMAND_ABSENT};
     command->scheduled = command->start_over = command->verbatim = -1;
     command->resources = NULL;
     command->resource_count = 0;

@@ -520,6 +520,7 @@ static const struct member announce_members[] = {
     {"highest_fence", read_integer, false, AT(outbox.highest_fence), 0, LEASE_FENCE_MAX},
     {"late_ms", read_integer, false, AT(outbox.late_ms), 0, LEASE_FENCE_MAX},
     {"refused", read_integer, false, AT(outbox.refused), 0, LEASE_FENCE_MAX},
+    {"copied", read_integer, false, AT(outbox.copied), 0, LEASE_FENCE_MAX},
     {"resumes", read_boolean, false, AT(outbox.resumes), 0, 0},
     {"allow", read_allow, false, AT(code), 0, 0},
     ACTION,
@@ -564,6 +565,7 @@ static bool finish_announce(struct reading *reading) {
     put_number(&json, "highest_fence", outbox->highest_fence);
     put_number(&json, "late_ms", outbox->late_ms);
     put_number(&json, "refused", outbox->refused);
+    put_number(&json, "copied", outbox->copied);
     if (outbox->resumes == 1)
         buf_append_text(&json, ",\"resumes\":true");
     buf_appendf(&json, ",\"mark\":%" PRId64 "}", outbox->mark);

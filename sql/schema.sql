@@ -379,6 +379,7 @@ CREATE TABLE lease.identity (
   timeline integer NOT NULL,
   jumped_at timestamp with time zone,
   installed_at timestamp with time zone NOT NULL DEFAULT now(),
+  forgot_at timestamp with time zone,   -- until when decisions may have been made that neither this database nor the topics have
   CONSTRAINT identity_pkey PRIMARY KEY (singleton),
   CONSTRAINT identity_singleton_check CHECK (singleton)
 );
@@ -491,7 +492,7 @@ CREATE TABLE lease.kind (
   brake_after integer,   -- pool: failures in a row after which only probes are granted. 0: never. NULL: 10 with bundles, else 0.
   outbox_of text,   -- the application whose forwarder must feed it
   generation_floor integer,   -- after an adoption, the lowest generation of a run that is started again
-  pause_cause text,   -- restore, while only leasectl outbox restored has asked for the pause
+  pause_cause text,   -- restore, while only a recovery has asked for the pause
   rate_per_minute integer,   -- pool with a rate: the most items granted in any minute.
   outbox_left_at timestamp with time zone,   -- When outbox_of was last cleared. No earlier forwarder is missed.
   overdue_after_ms bigint NOT NULL DEFAULT 43200000,   -- A grant that is still renewed after this long is reported. 0: never.
@@ -635,7 +636,21 @@ CREATE TABLE lease.lost_record (
   digest text,
   committing boolean,
   code text,
+  facts jsonb,   -- the members of a result about a transfer, a pause or a period's outcome
   CONSTRAINT lost_record_pkey PRIMARY KEY (number, lease)
+);
+CREATE INDEX lost_record_by_lease ON lease.lost_record USING btree (lease, kind, number);
+
+-- The last decision on each transfer, period and kind. Forwarders copy them to the applications.
+CREATE TABLE lease.operator_decision (
+  kind text COLLATE "C" NOT NULL,
+  lease text COLLATE "C" NOT NULL,   -- empty for the pause of a kind
+  number bigint NOT NULL,   -- rises in the order of the commits
+  at timestamp with time zone NOT NULL,
+  decision text NOT NULL,
+  retried_after bigint,
+  CONSTRAINT operator_decision_number_key UNIQUE (number),
+  CONSTRAINT operator_decision_pkey PRIMARY KEY (lease, kind)
 );
 
 -- Recent periods in which Leasehold could not serve its workers.

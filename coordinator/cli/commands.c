@@ -15,7 +15,7 @@ const struct cli_command *const cli_commands[] = {
     &command_outbox_install, &command_outbox_forward, &command_outbox_withdraw, &command_outbox_restored, &command_outbox_allow,
     &command_outbox_fate,
     &command_migrate, &command_topics, &command_kind_add, &command_kind_ls, &command_kind_set, &command_config_show, &command_completion,
-    &command_accept, &command_restore, &command_jump, &command_adopt,
+    &command_recover, &command_accept, &command_restore, &command_jump, &command_adopt,
     NULL,
 };
 
@@ -32,6 +32,6 @@ const struct cli_heading cli_headings[] = {
     {&command_guard_add, "Guard tables"},
     {&command_outbox_install, "Operate an outbox"},
     {&command_migrate, "Install"},
-    {&command_accept, "Recover"},
+    {&command_recover, "Recover"},
     {0},
 };

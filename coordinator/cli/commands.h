@@ -69,5 +69,6 @@ extern const struct cli_command command_guard_remove;
 extern const struct cli_command command_doctor;
 extern const struct cli_command command_config_show;
 extern const struct cli_command command_completion;
+extern const struct cli_command command_recover;
 
 #endif

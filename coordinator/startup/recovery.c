@@ -172,6 +172,20 @@ static bool count_endings(struct db *db, struct recovery *recovery, struct error
     return true;
 }
 
+static bool pause_transfers(struct db *db, const struct recovery_options *options, struct recovery *recovery,
+                            struct error *error) {
+    struct db_params params;
+    struct db_result *kinds = NULL;
+    db_params_init(&params);
+    db_param_text(&params, options->actor);
+    db_param_text(&params, options->reason);
+    bool is_done = db_query(db, NULL, "SELECT lease.pause_transfers(NULL, $1, $2)", &params, &kinds, error);
+    recovery->has_paused = is_done && db_rows(kinds) > 0;
+    db_params_release(&params);
+    db_result_free(kinds);
+    return is_done;
+}
+
 static bool jump(struct db *db, const struct recovery_options *options, struct recovery *recovery,
                  struct error *error) {
     struct db_params params;
@@ -186,6 +200,8 @@ static bool jump(struct db *db, const struct recovery_options *options, struct r
         recovery->floor = db_int8(rows, 0, 0);
     db_params_release(&params);
     db_result_free(rows);
+    if (is_done && recovery->floor > 0 && options->pauses_transfers)
+        is_done = pause_transfers(db, options, recovery, error);
     return is_done && db_commit(db, error) == COMMIT_DONE;
 }
 

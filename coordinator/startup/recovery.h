@@ -16,6 +16,7 @@ struct recovery_options {
     const char *group;
     int64_t topic_number, topic_fence; /* the published high-water mark */
     const char *actor, *reason;        /* for the journal. actor NULL: only report what would be recovered */
+    bool pauses_transfers;             /* if it jumps, because the application's database may have been restored too */
 };
 
 struct recovery {
@@ -23,6 +24,7 @@ struct recovery {
     int64_t finished, cancelled, failed; /* leases whose end was lost; `failed` includes dead items */
     int64_t results_deleted;             /* at most so many lost results are no longer on lease.results */
     int64_t results_from_ms;             /* if there are any: results are complete from this time on; 0 if unknown */
+    bool has_paused;                     /* any kind of transfers */
 };
 
 /* The connection must have no open transaction. After a failure nothing has changed, or the jump is complete. */

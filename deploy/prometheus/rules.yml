@@ -282,7 +282,7 @@ groups:
         annotations:
           summary: Another installation has served the database of {{ $labels.subject }}
           description: An application's database has fences or transfers of another Leasehold installation, so its jobs and transfers have stopped.
-          runbook: If that installation is gone, run "leasectl adopt". "leasectl stuck" has the command.
+          runbook: If that installation is gone, run "leasectl recover". "leasectl stuck" has the command.
       - alert: LeaseholdSetupDiffers
         expr: (max by (subject) (lease_application_problem{problem="setup_differs"}) or vector(0)) > 0
         for: 5m

@@ -38,6 +38,7 @@ DECLARE
   v_grants lease.pool_grant[] := '{}'::lease.pool_grant[];
   v_matched text[];
   v_periods_after bigint;   -- the journal's last number, if the batch concerns a job
+  v_decisions_after bigint;   -- the same, if it has an operator's command
   done record;
   routed record;
   decided record;
@@ -113,10 +114,16 @@ BEGIN
     SELECT coalesce((SELECT j.number FROM lease.journal j ORDER BY j.number DESC LIMIT 1), 0) INTO v_periods_after
      WHERE 'retire' = ANY (v_batch.commands) OR EXISTS (SELECT FROM unnest(v_leases) l WHERE (l.health).job IS NOT NULL);
   END IF;
+  IF v_batch.commands && '{cancel,dismiss,retry,pause,resume}' THEN
+    v_decisions_after := coalesce((SELECT j.number FROM lease.journal j ORDER BY j.number DESC LIMIT 1), 0);
+  END IF;
   RETURN QUERY SELECT * FROM lease.append_journal(v_batch, v_events, v_inputs, v_results, decided.endings,
                                                   decided.ending_ords, v_later, v_grants, p_at);
   IF v_periods_after IS NOT NULL THEN
     PERFORM lease.note_periods(v_periods_after);
+  END IF;
+  IF v_decisions_after IS NOT NULL THEN
+    PERFORM lease.note_decisions(v_decisions_after);
   END IF;
   IF v_batch.has_budgets AND v_matched <> '{}' THEN
     PERFORM lease.pause_spent(p_at);

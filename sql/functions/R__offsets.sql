@@ -141,6 +141,7 @@ BEGIN
   INSERT INTO lease.consumed (topic, partition, next_offset, last_offset, last_timestamp, last_checksum)
   SELECT p_topic, u.partition, u.start, -1, 0, 0 FROM unnest(p_other, p_start) u (partition, start) WHERE u.start IS NOT NULL;
   PERFORM pg_advisory_xact_lock(1279611205, 1);
+  UPDATE lease.identity SET forgot_at = clock_timestamp() WHERE p_other <> '{}';   -- If this database was restored, nothing tells what it lacks.
   v_head := lease.next_numbers(1, NULL);
   UPDATE lease.partition p
      SET partitions = p_partitions, epoch = p.epoch + 1, idle_takes = 0, taken_offset = NULL,

@@ -61,6 +61,16 @@ CREATE TABLE IF NOT EXISTS lease_outbox.source (
   origin text               -- the place where that was; for the kind '', where the outbox was installed
 );
 
+-- The forwarder's copy of what operators have decided, for a new installation. The kind '' says that the copy is complete.
+CREATE TABLE IF NOT EXISTS lease_outbox.decision (
+  kind          text COLLATE "C",
+  name          text COLLATE "C",   -- a transfer or a period; '' for the kind's pause
+  decided_at    bigint NOT NULL,    -- in microseconds
+  decision      text NOT NULL,
+  retried_after bigint,
+  PRIMARY KEY (kind, name)
+);
+
 -- The wait is bounded, because the application's new transactions queue behind it.
 DO $$
 DECLARE v_timeout constant text := current_setting('lock_timeout');

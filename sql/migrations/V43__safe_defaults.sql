@@ -24,4 +24,25 @@ COMMENT ON COLUMN lease.transfer_payment.difference IS 'what was due less what w
 COMMENT ON COLUMN lease.transfer_payment.booked IS 'the difference that an operator dismissed as booked under schema 42 or an older one, or the word unknown';
 DROP FUNCTION IF EXISTS lease.adopt_differences(json, json);
 
+CREATE TABLE lease.operator_decision (
+  kind          text COLLATE "C",
+  lease         text COLLATE "C",
+  number        bigint NOT NULL UNIQUE,
+  at            timestamptz NOT NULL,
+  decision      text NOT NULL,
+  retried_after bigint,
+  PRIMARY KEY (lease, kind)
+);
+COMMENT ON TABLE lease.operator_decision IS 'The last decision on each transfer, period and kind. Forwarders copy them to the applications.';
+COMMENT ON COLUMN lease.operator_decision.lease IS 'empty for the pause of a kind';
+COMMENT ON COLUMN lease.operator_decision.number IS 'rises in the order of the commits';
+
+ALTER TABLE lease.identity ADD COLUMN forgot_at timestamptz;
+COMMENT ON COLUMN lease.identity.forgot_at IS 'until when decisions may have been made that neither this database nor the topics have';
+ALTER TABLE lease.lost_record ADD COLUMN facts jsonb;
+COMMENT ON COLUMN lease.lost_record.facts IS 'the members of a result about a transfer, a pause or a period''s outcome';
+CREATE INDEX lost_record_by_lease ON lease.lost_record (lease, kind, number);
+DROP FUNCTION IF EXISTS lease.recover_transfers();
+COMMENT ON COLUMN lease.kind.pause_cause IS 'restore, while only a recovery has asked for the pause';
+
 RESET ROLE;

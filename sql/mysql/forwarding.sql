@@ -214,6 +214,19 @@ BEGIN
          COALESCE((SELECT mark FROM leasehold_source WHERE kind = p_kind), v_installed) AS mark;
 END //
 
+-- The time is assigned last, because a later assignment sees the new values.
+CREATE PROCEDURE leasehold_outbox_keep_decisions(p_answer longtext CHARSET utf8mb4) SQL SECURITY INVOKER
+BEGIN
+  INSERT INTO leasehold_decision (kind, name, decided_at, decision, retried_after)
+  SELECT j.its_kind, j.its_name, j.its_time, j.its_decision, j.its_retry
+    FROM JSON_TABLE(p_answer, '$.decisions[*]' COLUMNS (
+           its_kind varchar(32) CHARSET utf8mb4 PATH '$.kind', its_name varchar(1200) CHARSET utf8mb4 PATH '$.name', its_time bigint PATH '$.at',
+           its_decision varchar(14) CHARSET utf8mb4 PATH '$.decision', its_retry bigint PATH '$.retried_after')) j
+  ON DUPLICATE KEY UPDATE decision = IF(decided_at < VALUES(decided_at), VALUES(decision), decision),
+                          retried_after = IF(decided_at < VALUES(decided_at), VALUES(retried_after), retried_after),
+                          decided_at = GREATEST(decided_at, VALUES(decided_at));
+END //
+
 CREATE PROCEDURE leasehold_outbox_forwarded() SQL SECURITY INVOKER
   SELECT kind FROM leasehold_source WHERE kind <> '' //
 

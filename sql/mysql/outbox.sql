@@ -33,6 +33,15 @@ CREATE TABLE IF NOT EXISTS leasehold_source (
   origin varchar(16) CHARACTER SET ascii
 ) ENGINE = InnoDB //
 
+CREATE TABLE IF NOT EXISTS leasehold_decision (
+  kind          varchar(32) CHARACTER SET ascii COLLATE ascii_bin,
+  name          varbinary(1200),
+  decided_at    bigint NOT NULL,
+  decision      varchar(14) CHARACTER SET ascii NOT NULL,
+  retried_after bigint,
+  PRIMARY KEY (kind, name)
+) ENGINE = InnoDB ROW_FORMAT = DYNAMIC //
+
 SET @leasehold_sql = IF(EXISTS (SELECT 1 FROM information_schema.columns WHERE table_schema = DATABASE()
                                    AND table_name = 'leasehold_outbox' AND column_name = 'has_begun'),
                         'DO 0', 'ALTER TABLE leasehold_outbox ADD COLUMN has_begun boolean NOT NULL DEFAULT false') //

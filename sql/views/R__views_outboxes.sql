@@ -16,10 +16,10 @@ CREATE OR REPLACE VIEW lease.outbox_sources AS
                 || 'forwarder and its workers, or give it its own Leasehold' END,
                 CASE s.problem
            WHEN 'waiting' THEN ''
-           WHEN 'unadopted' THEN '. If that installation is gone, run ''leasectl adopt'''
-           WHEN 'behind' THEN '. If it was restored, run ''leasectl outbox restored ' || s.kind || ''''
+           WHEN 'unadopted' THEN '. If that installation is gone, run ''leasectl recover'''
+           WHEN 'behind' THEN '. If it was restored, run ''leasectl recover'''
            WHEN 'stranger' THEN ', or if both share their files, run ''leasectl outbox allow ' || s.kind || ''''
-           ELSE '. After a restore, run ''leasectl outbox restored ' || s.kind || '''; after a move, ''leasectl outbox allow ' || s.kind
+           ELSE '. After a restore, run ''leasectl recover''; after a move, ''leasectl outbox allow ' || s.kind
                 || ' --move''' END COLLATE "default") a (cause, commands) ON s.problem IS NOT NULL;
 COMMENT ON VIEW lease.outbox_sources IS 'The outboxes that feed each kind, and those that are held.';
 
@@ -32,9 +32,9 @@ COMMENT ON VIEW lease.outbox_items IS 'The items that an outbox requested, with 
 
 CREATE OR REPLACE VIEW lease.installation AS
   SELECT i.installed_at, CASE WHEN f.is_called THEN f.last_value ELSE 0 END AS last_fence,
-         ARRAY(SELECT a.place FROM lease.adopted_outbox a) AS adopted_places
+         ARRAY(SELECT a.place FROM lease.adopted_outbox a) AS adopted_places, i.forgot_at
     FROM lease.identity i, lease.fence f;
-COMMENT ON VIEW lease.installation IS 'When this installation was made, its highest fence, and the outboxes that it has adopted.';
+COMMENT ON VIEW lease.installation IS 'When this installation was made, its highest fence, the outboxes that it has adopted, and until when it may lack decisions.';
 
 -- An idle forwarder announces each kind every 10 s. Silence proves nothing while the coordinators do not decide. The
 -- forwarder of a held copy does not count beside the original's. A kind that nobody has declared is expected for a week.

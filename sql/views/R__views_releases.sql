@@ -228,16 +228,16 @@ COMMENT ON VIEW lease.resolved_transfers IS 'The transfers on which an operator 
 -- The restore dismisses an item that `is_listed`, and requests it again. It requests none that `is_new`, so that one must stay listed.
 DROP FUNCTION IF EXISTS lease.transfer_amounts(text, json);
 CREATE FUNCTION lease.transfer_amounts(p_kind text, p_keys json)
-RETURNS TABLE (lease text, amount text, is_paid_elsewhere boolean, state text, currency text, payment int, seal text,
-               key_number int, is_new boolean, is_spent boolean, is_listed boolean, upheld_payments int[], last_due text, last_seal text)
+RETURNS TABLE (lease text, amount text, is_paid_elsewhere boolean, state text, currency text, payment int,
+               key_number int, is_new boolean, is_spent boolean, is_listed boolean, upheld_payments int[], is_sent boolean)
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
   SELECT k.key, coalesce(t.amount, '0'), t.is_paid_elsewhere,
          CASE WHEN t.is_paid_elsewhere AND (t.amount IS NOT NULL AND t.state IN ('sent', 'confirmed') OR t.payment > 1) THEN 'confirmed'
               WHEN t.state IN ('sent', 'confirmed', 'undecided') THEN 'begun'
               WHEN t.state = 'new' THEN 'unsent' ELSE t.state END,
-         t.currency, t.payment, l.payload ->> 'seal', t.key_number, t.state = 'new', t.state IN ('sent', 'confirmed', 'undecided'),
+         t.currency, t.payment, t.key_number, t.state = 'new', t.state IN ('sent', 'confirmed', 'undecided'),
          l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NOT NULL AND t.state <> 'new', t.upheld_payments,
-         l.payload ->> 'amount', (SELECT s.seal FROM lease.seals_of_transfer(k.key) s ORDER BY s.number DESC LIMIT 1)
+         t.state IN ('sent', 'confirmed')
     FROM json_array_elements_text(p_keys) k (key)
     LEFT JOIN LATERAL (SELECT x.bundle FROM lease.bundled_item x WHERE x.lease = k.key AND x.kind = p_kind LIMIT 1) b ON true
    CROSS JOIN LATERAL (SELECT CASE WHEN b.bundle IS NULL THEN x ELSE json_populate_record(x, json_build_object(

@@ -166,6 +166,8 @@ CREATE OR REPLACE VIEW lease.run_problems AS
               WHEN lease.finding_in(d.doubt) = 'redo_overpays'
                 THEN CASE WHEN m.remedy = '{}' THEN '{other_money}' ELSE '{same_money,other_money}' END
               WHEN lease.finding_in(d.doubt) = 'paid_before' THEN '{other_money}'
+              WHEN lease.finding_in(d.doubt) IN ('restore_differs', 'may_be_paid')
+                THEN lease.remedy_of(lease.finding_in(d.doubt), NULL, a.doubts, false)::text
               WHEN m.remedy = '{}' THEN '{writes_confirmed}'
               WHEN lease.finding_in(d.doubt) = 'redo_other_rates' THEN '{input_restored,amounts_right}'
               ELSE '{amounts_right,redo}' END, lease.finding_in(d.doubt)

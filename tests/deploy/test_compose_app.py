@@ -12,7 +12,7 @@ import pytest
 from adopters import application_on
 from compose_services import SERVICES, Project, needs_root
 from harness import Kafka, Place, Postgres
-from leasectl import DATA, NO, PERMISSION, TEMPORARY, YES
+from leasectl import DATA, NO, PERMISSION, TEMPORARY, YES, Leasectl
 from pages import snippet
 from postgres import program_folder
 from processes import Child
@@ -114,12 +114,17 @@ def restore(project, place, name):
 
 
 def follow_manual(project, place, name, *blocks):
-    stop, load, *commands, start = snippet("compose.md", "restore").splitlines()
+    stop, load, recover, start = snippet("compose.md", "restore").splitlines()
     assert "stop coordinator" in stop and "backup restore" in load and start.endswith("up -d")
     assert restore(project, place, name).returncode == YES and finished(place) == {"before"}
-    for line in commands + [line for block in blocks for line in snippet("compose.md", block).splitlines()]:
+    (file := project.checkout / "shop.ini").write_text("[application]\nname = shop\n[jobs]\n")
+    ctl = Leasectl.of(place, app_database=place.postgres.create_database("app").uri(), app_setup=str(file))
+    words = shlex.split(recover.partition(" leasectl ")[2])
+    assert "start the coordinators" in ctl(*words).check(NO).err
+    for line in [line for block in blocks for line in snippet("compose.md", block).splitlines()]:
         place.ctl(*shlex.split(line)[1:])
     place.coordinator().start()
+    ctl(*words).check(YES)
 
 
 def test_backup__is_restored_on_its_machine_and_on_a_new_one(build, folder, tmp_path):

@@ -16,11 +16,11 @@ ROLES = ("lease_coordinator", "lease_reader")
 LOOKS = {"shell_word", "who", "number_at", "stopping_findings", "side_damage", "open_results", "settable_columns", "figures_text",
          "choice", "run_choices", "unsettled_periods", "is_zone", "lacking_zone_text", "advice_text", "transfers_left", "jobs_without_release",
          "finding_in", "without_finding", "remedy_of", "seen_token", "is_corrected",
-         "count_leases", "transfers_in", "awaits_last_transfer", "find_open_releases", "latest_periods", "latest_releases"}
+         "count_leases", "transfers_in", "awaits_last_transfer", "find_open_releases", "latest_periods", "latest_releases", "compare_periods"}
 CALLABLE = LOOKS | {"apply", "reap", "housekeep", "check_server", "jump", "take_partition", "claim_offsets", "attempt_begin", "attempt_over", "take_back", "accept_topic", "relay_take",
             "report_leaderless", "note_fault", "relay_read", "relay_barrier", "relay_advance", "restate", "serve_line", "serve_edits", "serve_enqueued", "read_payload",
             "begin_recovery", "add_lost_records", "recovery_plan", "begin_rebuild", "anchor_rebuild", "continue_rebuild", "complete_rebuild",
-            "watch_inputs", "attend", "fix_open_start", "adopt", "awaits_adoption"}
+            "watch_inputs", "attend", "fix_open_start", "adopt", "awaits_adoption", "pause_transfers", "load_from_application", "note_forgetting"}
 # Whoever makes a partition of a guarded table has to be able to name its triggers, and whoever edits it evaluates their WHEN: what is there for
 # that tells nobody anything. So does guard_tree, which views call; names in it are qualified one by one.
 IS_OPEN = "proname IN ('guard_row', 'guard_truncate', 'guard_columns', 'guard_stamper', 'guard_tree', 'needs_row_trigger')"

@@ -13,7 +13,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 NOTICE = "Written by tools/findings/generate.py from findings/. Do not edit."
 GROUPS = {"problems": "Problems", "jobs": "Jobs", "money": "Money", "files": "Files", "checks": "Checks"}
 # In the order in which lease.run_choices passes them.
-COMMAND_HOLES = ("run", "job", "safe_command", "who", "earlier_run", "despite", "finding", "doubts")
+COMMAND_HOLES = ("run", "job", "safe_command", "who", "earlier_run", "despite", "finding", "doubts", "release_run")
 Entry = dict[str, Any]
 
 
@@ -160,6 +160,7 @@ def describe_choice(name: str) -> str:
                 " [--despite JOBS]",
                 " --finding CODE [--seen TOKEN]",
                 " --doubts --seen TOKEN",
+                "RELEASE_RUN",
             ),
             strict=True,
         )

@@ -84,7 +84,9 @@ def set_up(place: Place, file: str, url: str) -> Child:
     """Applies the file, and returns the application's forwarder, started."""
     apply(place, file, url, os.path.dirname(file))
     if place.postgres.is_throwaway:
-        leasectl(place, file, url, "adopt", "--actor", "dev", "--reason", "./dev up was started again")
+        recovery = ("recover", "--intact", "--actor", "dev", "--reason", "./dev up was started again")
+        for _ in range(2):  # The first run adopts the database, and the second resumes its transfers.
+            leasectl(place, file, url, *recovery, allowed=(0, 1))
     done = leasectl(place, file, url, "apply", "--plan")
     print(f"after applying {file}:\n{done.stdout}{done.stderr}", flush=True)
     return forward(place, file, url)

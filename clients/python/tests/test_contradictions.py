@@ -118,6 +118,18 @@ class Shop:
         )
         self.rerate()
 
+    def note(self, name, text):
+        insert = "INSERT INTO leasehold_test_job (run, part, fence, commits, state, last_position) "
+        self.payroll.query(insert + "VALUES (%s, 'lost', 0, 0, 'done', %s)", self.payroll.stored(name), text)
+
+    def restored(self):
+        seal = self.payroll.client.result_of(self.name, JUNE).seal
+        self.note(f"{KIND}/~lost/pay/{JUNE}", f'{{"seal": "{seal}", "former": "it had another seal"}}')
+        self.rerate()
+
+    def gap(self):
+        self.note("~lost", '{"since": 1780000000, "until": "2026-07-15T00:00:00Z"}')
+
     def rerate(self):
         self.options.discard("keeps")
         self.payroll.start_over()

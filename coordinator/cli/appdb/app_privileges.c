@@ -33,7 +33,7 @@ static const struct app_privilege postgresql[] = {
     {APP_USE_FORWARDING, "EXECUTE", "FUNCTION",
      "lease_outbox.due, lease_outbox.take, lease_outbox.settle, lease_outbox.report, lease_outbox.resolve, "
      "lease_outbox.identify, lease_outbox.forwarded, lease_outbox.shift, lease_outbox.rerun, lease_outbox.raise_mark, "
-     "lease_outbox.adopt, lease_gate.expire"},
+     "lease_outbox.adopt, lease_outbox.keep_decisions, lease_gate.expire"},
     {APP_USE_FORWARDING, "SELECT", "TABLE", "lease_gate.resource, lease_gate.fence_floor"},
     {APP_USE_FORWARDING, "SELECT", "SEQUENCE", "lease_gate.base"},
     {APP_USE_JOB_FENCES, "SELECT", "TABLE", "leasehold_job"},
@@ -62,6 +62,7 @@ static const struct app_privilege mysql[] = {
     {APP_USE_OUTBOX, "SELECT", "TABLE", "leasehold_source"},
     {APP_USE_FORWARDING, WRITE, "TABLE", "leasehold_forwarder"},
     {APP_USE_FORWARDING, WRITE, "TABLE", "leasehold_source"},
+    {APP_USE_FORWARDING, WRITE, "TABLE", "leasehold_decision"},
     {APP_USE_JOB_FENCES, "SELECT", "TABLE", "leasehold_job"},
     {0},
 };

@@ -54,7 +54,7 @@ static void keep_row(void *context, const struct app_row *row) {
     struct transfer_record *record = context;
     struct buf *const texts[] = {&record->state,   &record->amount,  &record->due,        &record->receipt,
                                  &record->detail,  &record->seal,    &record->key_number, &record->verdict,
-                                 &record->payment, &record->currency};
+                                 &record->payment, &record->currency, &record->fence};
     for (size_t i = 0; i < row->count; i++)
         buf_append_text(texts[i], row->values[i] != NULL ? row->values[i] : "");
 }
@@ -82,6 +82,7 @@ void transfer_record_release(struct transfer_record *record) {
     buf_release(&record->verdict);
     buf_release(&record->payment);
     buf_release(&record->currency);
+    buf_release(&record->fence);
 }
 
 bool transfer_record_is(const struct transfer_record *record, const char *state) {
@@ -96,7 +97,7 @@ static void put_unless_empty(struct buf *json, const char *name, const struct bu
     json_text_put_string(json, name, text->size > 0 ? text->data : NULL);
 }
 
-static void append_payload(const struct transfer_record *record, struct buf *json) {
+void transfer_record_append_payload(const struct transfer_record *record, struct buf *json) {
     bool is_released = record->seal.size > 0;
     const char *amount = buf_text(is_released ? &record->due : &record->amount);
     buf_append_byte(json, '{');
@@ -299,7 +300,7 @@ bool transfer_record_enqueue(struct app_db *db, const char *kind, const char *re
     const char *sql = app_db_dialect(db) == APP_MYSQL ? "CALL leasehold_enqueue($1, $2, $3, 0)"
                                                       : "SELECT lease_outbox.enqueue($1, $2, $3)";
     struct buf payload = BUF_INIT;
-    append_payload(record, &payload);
+    transfer_record_append_payload(record, &payload);
     bool is_ok = require_due(db, reference, record, error) &&
                  app_db_query(db, sql, (const char *const[]){kind, reference, buf_text(&payload)}, 3, NULL, error);
     buf_release(&payload);
@@ -358,7 +359,7 @@ bool transfer_record_read_many(struct app_db *db, const char *const *references,
 bool transfer_record_append_request(struct app_db *db, const char *reference, const struct transfer_record *record,
                                     struct buf *requests, struct error *error) {
     struct buf payload = BUF_INIT;
-    append_payload(record, &payload);
+    transfer_record_append_payload(record, &payload);
     buf_append_text(requests, requests->size == 0 ? "[[" : ",[");
     buf_json_string(requests, reference, strlen(reference));
     buf_append_byte(requests, ',');

@@ -10,7 +10,7 @@
 
 /* What is known of one transfer. A text is empty if there is none. */
 struct transfer_record {
-    struct buf state, amount, due, receipt, detail, seal, key_number, verdict, payment, currency;
+    struct buf state, amount, due, receipt, detail, seal, key_number, verdict, payment, currency, fence;
 };
 
 /* The present time as the tables of transfers and the books store it: in UTC and ISO 8601, to the second. */
@@ -28,6 +28,8 @@ void transfer_record_release(struct transfer_record *record);
 bool transfer_record_is(const struct transfer_record *record, const char *state);
 /* The number of its present payment. */
 long transfer_record_get_payment(const struct transfer_record *record);
+/* Appends the payload of the transfer's item. */
+void transfer_record_append_payload(const struct transfer_record *record, struct buf *json);
 /* Appends the `transfer` of a message to the coordinator. */
 void transfer_record_append_report(const struct transfer_record *record, struct buf *json);
 
@@ -98,7 +100,7 @@ bool transfer_record_append_row(const char *reference, const struct transfer_rec
 bool transfer_record_write_rows(struct app_db *db, struct buf *rows, struct error *error) MUST_USE;
 /* Records that each unpaid transfer may have been sent since then, and must not be sent without an operator. */
 bool transfer_record_doubt_all(struct app_db *db, int64_t since_us, struct error *error) MUST_USE;
-/* Leaves to an operator each transfer that an operator of the earlier installation may have stopped. */
+/* For a database without a copy of the operators' decisions: leaves to an operator each transfer that may be stopped. */
 bool transfer_record_keep_stops(struct app_db *db, struct error *error) MUST_USE;
 /* Puts the transfers that wait for a batch file into the file `restored`, because a lost export may have listed them.
  */

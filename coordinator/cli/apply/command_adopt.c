@@ -6,6 +6,7 @@
 #include "coordinator/cli/apply/setup_query.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/messages/word.h"
+#include "coordinator/cli/recover/handover.h"
 
 struct adopt {
     struct cli *cli;
@@ -32,9 +33,8 @@ static bool record(struct adopt *adopt) {
                       &params, &floor, &adopt->error);
     if (is_ok)
         cli_note(adopt->cli,
-                 "adopted: new fences start above %s. Jobs go on at their next call. Pauses and cancelled periods of "
-                 "the other installation are not known here. Back up the application's database now, because this "
-                 "installation cannot tell what was sent after an older backup",
+                 "adopted: new fences start above %s. Jobs go on at their next call. Transfers stay paused until "
+                 "'leasectl recover' resumes them",
                  db_text(floor, 0, 0, NULL));
     db_result_free(floor);
     db_params_release(&params);
@@ -52,8 +52,20 @@ static bool ask_coordinator(struct adopt *adopt, bool *ret_is_awaited) {
     return is_ok;
 }
 
-static enum cli_exit keep_decisions(struct adopt *adopt) {
-    return transfer_record_keep_stops(adopt->db, &adopt->error) ? CLI_YES : app_db_fail(adopt->cli, &adopt->error);
+/* The fences rise last, so an interrupted adoption is still needed, and no job runs before its closed periods are known.
+ */
+static bool take_decisions(struct adopt *adopt) {
+    struct handover handover = {adopt->coordinator, adopt->db, adopt->actor, adopt->reason, 0};
+    bool has_decisions = false;
+    if (!handover_has_decisions(adopt->db, &has_decisions, &adopt->error))
+        return false;
+    if (!has_decisions)
+        cli_note(adopt->cli, "no forwarder has copied the operators' decisions into this database. Repeat any pause, and "
+                             "close or cancel again each period that must not be paid");
+    bool must_keep_stops = !has_decisions && adoption_is_needed(&adopt->seen);
+    return handover_pause(&handover, &adopt->error) &&
+           (!must_keep_stops || transfer_record_keep_stops(adopt->db, &adopt->error)) &&
+           handover_run(&handover, &adopt->error);
 }
 
 static enum cli_exit take_over(struct adopt *adopt) {
@@ -75,10 +87,7 @@ static enum cli_exit take_over(struct adopt *adopt) {
                         "installation has only just stopped, try again in a minute",
                         "nothing was changed, because another installation is still %s",
                         has_pin ? "running a job in this database" : "forwarding this database's outbox");
-    enum cli_exit code = adoption_is_needed(&adopt->seen) ? keep_decisions(adopt) : CLI_YES;
-    if (code != CLI_YES)
-        return code;
-    return record(adopt) ? CLI_YES : cli_fail_with(cli, &adopt->error);
+    return take_decisions(adopt) && record(adopt) ? CLI_YES : cli_fail_with(cli, &adopt->error);
 }
 
 static enum cli_exit run(struct cli *cli) {
@@ -104,9 +113,9 @@ const struct cli_command command_adopt = {
     .summary = "serve an application's database that another installation has served",
     .help =
         "A new installation begins with fence 1, below those that the application's database remembers, so its\n"
-        "jobs and transfers stop. This raises the fences above those, and the journal records the actor and the\n"
-        "reason. What is paid stays paid, and a refused or stopped transfer stays so. It changes nothing if that is\n"
-        "not needed, or while the other installation still works in the database. A copy's outbox stays suspended.\n"
+        "jobs and transfers stop. This raises the fences above those, and takes over the stops, retries, closed\n"
+        "periods and pauses. It is a step of 'leasectl recover', and leaves the transfers paused for that. It changes\n"
+        "nothing while the other installation still works in the database. A copy's outbox stays suspended.\n"
         "Needs the role lease_coordinator, and in --app-database the login that owns the tables.\n",
     .examples = "$ leasectl adopt --app-database-file owner.url --actor ann --reason 'installed anew'\n"
                 "  after 'docker compose down --volumes'\n",

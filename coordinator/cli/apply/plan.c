@@ -170,37 +170,9 @@ void step_print_script(const struct plan *plan, const struct buf *script, struct
 
 /* ---- the single commands ---- */
 
-static void add_word(struct call *call, struct buf *word) {
-    assert(call->count < ARGUMENTS_OPTIONS_MAX);
-    call->words[call->count++] = buf_take(word, NULL);
-}
-
-void call_add_option(struct call *call, const char *name, const char *value) {
-    struct buf word = BUF_INIT;
-    buf_append_text(&word, "--");
-    for (; *name != '\0'; name++)
-        buf_append_byte(&word, (char)(*name == '_' ? '-' : *name));
-    if (value != NULL)
-        buf_appendf(&word, "=%s", value);
-    add_word(call, &word);
-}
-
 bool call_begin(struct call *call, struct plan *plan, struct step *step, const char *argument) {
     struct error error;
-    struct buf word = BUF_INIT;
-    if (argument != NULL) {
-        call_add_option(call, "", NULL);
-        buf_append_text(&word, argument);
-        add_word(call, &word);
-    }
-    call->cli = *plan->cli;
-    call->cli.command = call->command;
-    call->cli.failure = &call->failure;
-    call->cli.out = memory_or_exit(open_memstream(&call->output, &call->output_size));
-    call->cli.err = call->is_quiet ? memory_or_exit(fopen("/dev/null", "we")) : plan->cli->err;
-    return arguments_parse(&call->cli.arguments, call->count, call->words, call->command->options, cli_common_options,
-                           &error) ||
-           step_fail(step, CLI_DATA, "%s", error.message);
+    return call_open(call, plan->cli, argument, &error) || step_fail(step, CLI_DATA, "%s", error.message);
 }
 
 bool call_end(struct call *call, struct step *step, enum cli_exit code) {
@@ -214,15 +186,4 @@ bool call_run(struct call *call, struct plan *plan, struct step *step, const cha
         buf_append(sql, call->output, call->output_size);
     call_release(call);
     return is_ok;
-}
-
-void call_release(struct call *call) {
-    if (call->cli.out != NULL)
-        fclose(call->cli.out);
-    if (call->is_quiet && call->cli.err != NULL)
-        fclose(call->cli.err);
-    while (call->count > 0)
-        free(call->words[--call->count]);
-    free(call->output);
-    buf_release(&call->failure);
 }

@@ -4,6 +4,7 @@
 
 #include "common/kafka_admin.h"
 #include "coordinator/cli/appdb/app_identity.h"
+#include "coordinator/cli/call.h"
 #include "coordinator/cli/setup/setup_file.h"
 
 enum step_state {
@@ -106,26 +107,11 @@ void step_print_script(const struct plan *plan, const struct buf *script, struct
 
 /* ---- the single commands ---- */
 
-/* One of them, with its own arguments and the settings of the plan's. Starts as zero, but for the command. */
-struct call {
-    const struct cli_command *command;
-    bool is_quiet; /* its notes are dropped */
-    char *words[ARGUMENTS_OPTIONS_MAX];
-    int count;
-    struct cli cli;
-    struct buf failure;
-    char *output; /* what it has printed, after call_end */
-    size_t output_size;
-};
-
-/* Adds --NAME=VALUE, or with NULL --NAME. Underscores in the name become dashes. */
-void call_add_option(struct call *call, const char *name, const char *value);
-/* Adds the argument, after which `cli` is that of the command. */
+/* As call_open, but a mistake fails the step. */
 bool call_begin(struct call *call, struct plan *plan, struct step *step, const char *argument) MUST_USE;
 /* Takes the command's exit status, and fails the step unless that is 0. */
 bool call_end(struct call *call, struct step *step, enum cli_exit code) MUST_USE;
 /* All three, and the release. With `sql`, appends what the command has printed. */
 bool call_run(struct call *call, struct plan *plan, struct step *step, const char *argument, struct buf *sql) MUST_USE;
-void call_release(struct call *call);
 
 #endif

@@ -143,22 +143,15 @@ bool itemless_transfer_stop(struct cli *cli, enum cli_exit *ret_code) {
     return applies;
 }
 
-/* A Sender lists the transfer, and does not send it without a retry. */
-static enum cli_exit list_again(struct cli *cli, struct named *named) {
-    if (!transfer_record_enqueue(named->db, named->kind, named->reference, &named->record, &named->error))
-        return books_fail(cli, &named->error);
-    return cli_fail(cli, CLI_NO, "repeat this command once a worker has seen it, and 'leasectl stuck' lists it",
-                    "%s is %s, but this installation has no item for it, so it is enqueued first", named->reference,
-                    buf_text(&named->record.state));
-}
-
 bool itemless_transfer_retry(struct cli *cli, enum cli_exit *ret_code) {
     struct named named = {0};
     bool applies = read_transfer(cli, &named) &&
                    (transfer_record_is(&named.record, "refused") || transfer_record_is(&named.record, "returned")) &&
                    lacks_item(cli, &named, false);
     if (applies)
-        *ret_code = list_again(cli, &named);
+        *ret_code = cli_fail(cli, CLI_NO, "'leasectl recover' brings it back; then repeat this command",
+                             "%s is %s, but this installation has no item for it", named.reference,
+                             buf_text(&named.record.state));
     transfer_record_release(&named.record);
     app_db_free(named.db);
     return applies;

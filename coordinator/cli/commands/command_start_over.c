@@ -6,6 +6,7 @@
 #include "coordinator/cli/listing.h"
 #include "coordinator/cli/messages/exchange.h"
 #include "coordinator/cli/messages/word.h"
+#include "coordinator/cli/recover/periods.h"
 #include "coordinator/report/text.h"
 
 #include <string.h>
@@ -300,10 +301,20 @@ static bool clear_record(struct restart *restart, struct error *error) {
     return restart->record.row_count == 0 || refuse_newer(restart, error);
 }
 
+static bool note_lost_seal(struct restart *restart, struct error *error) {
+    struct db *db = NULL;
+    bool is_ok = !restart->record.has_table || (cli_connect(restart->cli, 0, CLI_QUERY_MS, &db, error) &&
+                                                periods_note_lost_seal(db, record_db(restart), restart->run, error));
+    db_free(db);
+    return is_ok;
+}
+
 static enum cli_exit take_steps(struct restart *restart) {
     static const char halfway[] = "cannot run until this command is repeated and completes";
     struct cli *cli = restart->cli;
     struct error error;
+    if (!note_lost_seal(restart, &error))
+        return fail_in_application(restart, &error, "was not started over");
     if (!send_step(restart, LEASE_COMMAND_CANCEL, &error))
         return cli_fail_with(cli, &error);
     if (!is(restart->outcome, "cancelled"))

@@ -53,7 +53,7 @@ static void read_plan(void *context, const struct app_row *row) {
     facts->has_finished = true;
     const char *doubt = NULL;
     for (size_t i = 0; (doubt = document_text_at(plan, "doubts", i)) != NULL; i++)
-        facts->has_redo_doubt |= strstr(doubt, " [redo_") != NULL;
+        facts->has_redo_doubt |= strstr(doubt, " [redo_") != NULL || strstr(doubt, " [restore_differs]") != NULL;
     const char *start = document_text(plan, "start");
     snprintf(facts->start, sizeof facts->start, "%s", start != NULL ? start : "");
     document_free(plan);

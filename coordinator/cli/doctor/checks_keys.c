@@ -17,6 +17,7 @@ static const struct key {
     {"leasehold_statement", "leasehold_statement", "run,payee"},
     {"lease_outbox.item", "leasehold_outbox", "kind,name"},
     {"lease_outbox.fate", "leasehold_fate", "kind,name"},
+    {"lease_outbox.decision", "leasehold_decision", "kind,name"},
     {"lease_outbox.source", "leasehold_source", "kind"},
     {"lease_outbox.forwarder", "leasehold_forwarder", "kind"},
 };

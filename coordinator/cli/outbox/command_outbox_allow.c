@@ -34,7 +34,7 @@ const struct cli_command command_outbox_allow = {
     .help = "A kind accepts the first outbox that is forwarded to it, also after a failover. Allow another only if\n"
             "the kind's workers are meant to act on its keys, as for a shard. If you allow a staging copy, they\n"
             "delete production's files, or send its transfers a second time. After a restore, use\n"
-            "'leasectl outbox restored' instead.\n"
+            "'leasectl recover' instead.\n"
             "The view lease.outbox_sources lists them. Needs write access to the kind's topic.\n",
     .examples = "$ leasectl outbox allow files --move --app-database-file new.url --actor ann --reason moved\n"
                 "  forwards from the new server, and no longer from the old one\n",

@@ -27,11 +27,12 @@ enum {
     ANSWER_DUE_US = 1000000,
     ANSWER_BLOCKED_US = 5000000,
     ANSWER_IDLE_US = 10000000,
+    ANSWER_DECIDED_US = 100000, /* while the copy of the operators' decisions is behind */
 };
 
 struct kind {
     struct outbox_source source;
-    bool is_due, is_blocked, is_reported;
+    bool is_due, is_blocked, is_reported, lacks_decisions;
     int64_t rests_until_us; /* a kind that fails must not keep the others from their turn */
     struct kind *next;
 };
@@ -93,10 +94,27 @@ static bool refuse_kind(struct forwarder *forwarder, struct kind *kind, const ch
     return is_ok;
 }
 
+/* Money must keep flowing between a deployment and its `leasectl apply`, so a missing table is only logged. */
+static bool copy_decisions(struct forwarder *forwarder, struct kind *kind, struct error *error) {
+    struct outbox_decisions *decisions = &kind->source.decisions;
+    if (!kind->source.is_allowed) {
+        outbox_decisions_reset(decisions);
+        return true;
+    }
+    bool is_stored = outbox_decisions_store(decisions, forwarder->sender.db, error);
+    if (!is_stored && strcmp(error->code, "no_outbox") != 0 && !app_db_is_unavailable(error))
+        return false;
+    if (!is_stored && !kind->lacks_decisions)
+        log_error(&forwarder->log, LOG_WARNING, "stops and pauses are not copied", error, "remedy",
+                  "run 'leasectl apply'", NULL);
+    kind->lacks_decisions = !is_stored;
+    return true;
+}
+
 static bool announce(struct forwarder *forwarder, struct kind *kind, struct error *error) {
     struct outbox_source *source = &kind->source;
     forwarder->is_unanswered = !outbox_sender_report(&forwarder->sender, source, error);
-    if (forwarder->is_unanswered)
+    if (forwarder->is_unanswered || !copy_decisions(forwarder, kind, error))
         return false;
     if (strcmp(source->problem, "waiting") == 0)
         log_write(&forwarder->log, LOG_INFO, "waiting", "of", source->kind, "cause", source->advice, NULL);
@@ -116,6 +134,8 @@ static bool forward_kind(struct forwarder *forwarder, struct kind *kind, size_t 
     int64_t now_us = clock_monotonic_us(), age_max_us = !kind->is_due                             ? ANSWER_IDLE_US
                                                         : kind->is_blocked || !source->is_allowed ? ANSWER_BLOCKED_US
                                                                                                   : ANSWER_DUE_US;
+    if (source->decisions.is_behind)
+        age_max_us = ANSWER_DECIDED_US;
     bool asks = source->answered_us == 0 || now_us - source->answered_us > age_max_us;
     struct error cause;
     size_t ended = 0;
@@ -224,8 +244,11 @@ static bool step(struct forwarder *forwarder, struct error *error) {
         return true;
     }
     forwarder->sender.purge = &forwarder->purge;
-    for (struct kind *kind = forwarder->kinds; kind != NULL; kind = kind->next)
+    for (struct kind *kind = forwarder->kinds; kind != NULL; kind = kind->next) {
         kind->is_due = false;
+        kind->source.decisions.is_behind |= forwarder->sender.has_seen_decision;
+    }
+    forwarder->sender.has_seen_decision = false;
     bool is_ok = outbox_sender_open(&forwarder->sender, forwarder->cli, error) && report(forwarder, error) &&
                  outbox_db_call(forwarder->sender.db, "due", (const char *const[]){NULL},
                                 &(struct app_reader){keep_due_kind, forwarder}, error);
@@ -248,6 +271,7 @@ static void disconnect(struct forwarder *forwarder) {
     for (struct kind *kind = forwarder->kinds; kind != NULL; kind = kind->next) {
         kind->source.answered_us = 0;
         kind->source.is_allowed = false;
+        outbox_decisions_reset(&kind->source.decisions);
     }
 }
 
@@ -307,7 +331,7 @@ static enum cli_exit run(struct cli *cli) {
     uint16_t port = outbox_watch_port(forwarder.watch);
     log_write(&forwarder.log, LOG_INFO, "forwarding", "port", port > 0 ? LOG_N(port) : NULL, NULL);
     int code = process_run(forward, stop, &forwarder);
-    outbox_sender_close(&forwarder.sender);
+    disconnect(&forwarder);
     outbox_purge_release(&forwarder.purge);
     outbox_watch_free(forwarder.watch);
     for (struct kind *kind; (kind = forwarder.kinds) != NULL; free(kind))
@@ -322,7 +346,8 @@ const struct cli_command command_outbox_forward = {
     .summary = "request the outbox's due rows as items, until stopped",
     .help =
         "A row stays until its item has ended. Several forwarders may run, and any may be killed. They send no new\n"
-        "row of a paused kind, and none from a copy or a restore of the database: see 'leasectl stuck'.\n"
+        "row of a paused kind, and none from a copy or a restore of the database: see 'leasectl stuck'. They copy\n"
+        "the operators' stops, retries, closed periods and pauses into the database, for 'leasectl recover'.\n"
         "With the application's set-up file, it also purges the gate each hour, and announces the file's kinds\n"
         "before their first row. 'leasectl apply' grants its privileges, and prints its Kafka ACLs.\n",
     .examples = "$ leasectl outbox forward leasehold.ini --forwarder-http 127.0.0.1:9467\n"

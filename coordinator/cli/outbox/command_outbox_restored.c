@@ -10,6 +10,7 @@
 #include "coordinator/cli/outbox/outbox_db.h"
 #include "coordinator/cli/outbox/transfer_restore.h"
 #include "coordinator/cli/appdb/transfer_record.h"
+#include "coordinator/cli/recover/periods.h"
 
 #include <jansson.h>
 #include <stdlib.h>
@@ -18,7 +19,7 @@
 enum { KEYS_MAX = 1000, LISTEN_MS = 1000, PROGRESS_KEYS = 5 * KEYS_MAX };
 
 /* The columns of outbox_rivals.sql. */
-enum { KIN, LIVE_NAME, LIVE_AT, HIGHEST_MARK, STRANGERS, KEPT_FROM, INSTALLED_AT, FACTS };
+enum { KIN, LIVE_NAME, LIVE_AT, HIGHEST_MARK, STRANGERS, KEPT_FROM, INSTALLED_AT, FORGOT_AT, HAS_RELEASES, FACTS };
 
 enum fate { UNAFFECTED, CANCELLED, NO_ROW, AGAIN, FATES };
 static const char *const fate_names[FATES] = {[CANCELLED] = "cancelled", [NO_ROW] = "no_row", [AGAIN] = "again"};
@@ -26,6 +27,7 @@ static const char *const fate_names[FATES] = {[CANCELLED] = "cancelled", [NO_ROW
 static const struct argument_option options[] = {
     {"dry-run", 0, NULL, "list what ran; change nothing"},
     {"since", 0, "TIME", "when the dump was made, such as 2026-07-01T03:00:00+09:00, if the outbox cannot tell"},
+    {"transfers", 0, NULL, "the kind is for transfers, even if neither database has one yet"},
     WORD_WHO("recorded in the journal"),
     {0},
 };
@@ -42,6 +44,7 @@ struct restore {
     struct db_result *items;
     enum fate *fates;
     size_t first, end; /* the items of the call in progress */
+    bool has_transfers;
     struct transfer_restore transfers;
 };
 
@@ -114,18 +117,33 @@ static bool rerun(struct restore *restore, struct error *error) {
     return is_ok;
 }
 
-static bool is_dump_too_old(const struct restore *restore) {
-    return restore->since_us < restore->facts[KEPT_FROM] || restore->since_us < restore->facts[INSTALLED_AT];
+/* Returns the time until which the coordinator knows nothing either, or 0 if it remembers all that the dump lacks. */
+static int64_t find_gap_end(const struct restore *restore) {
+    int64_t end_us = 0;
+    for (size_t fact = KEPT_FROM; fact <= FORGOT_AT; fact++)
+        end_us = restore->facts[fact] > end_us ? restore->facts[fact] : end_us;
+    return restore->since_us < end_us ? end_us : 0;
 }
 
-/* Nobody remembers the transfers that were purged since the dump, or those of an earlier installation. */
-static bool doubt_older_transfers(struct restore *restore, struct error *error) {
+/* The login of a kind of files need not be able to read the jobs' records. */
+static bool look_for_transfers(struct restore *restore, struct error *error) {
     struct outbox_action *action = restore->action;
-    bool has_transfers = false;
-    if (action->is_dry || !is_dump_too_old(restore))
-        return true;
-    return outbox_db_has_transfers(action->sender.db, action->source.kind, &has_transfers, error) &&
-           (!has_transfers || transfer_record_doubt_all(action->sender.db, restore->since_us, error));
+    struct period_records records = {0};
+    if (!outbox_db_has_transfers(action->sender.db, action->source.kind, &restore->has_transfers, error))
+        return false;
+    restore->has_transfers |= restore->facts[HAS_RELEASES] != 0 || arguments_has(&action->cli->arguments, "transfers");
+    bool is_ok = restore->has_transfers || period_records_read(action->sender.db, NULL, &records, error) ||
+                 app_db_is_unavailable(error);
+    restore->has_transfers |= period_records_sends_to(&records, action->source.kind);
+    period_records_release(&records);
+    return is_ok;
+}
+
+/* Each unpaid transfer of the dump may have been sent in the gap, and so may each period that was due by its end. */
+static bool doubt_gap(struct restore *restore, struct error *error) {
+    struct app_db *db = restore->action->sender.db;
+    return transfer_record_require_tables(db, error) && periods_note_gap(db, restore->since_us, find_gap_end(restore), error) &&
+           transfer_record_doubt_all(db, restore->since_us, error);
 }
 
 /* An open item that the restored database has not sent could delete a file that is in use again. If other outboxes feed
@@ -154,11 +172,51 @@ static bool settle(struct restore *restore, struct error *error) {
     return is_ok;
 }
 
+static void tell_of_transfers(const struct restore *restore) {
+    struct cli *cli = restore->action->cli;
+    const struct transfer_restore *counts = &restore->transfers;
+    char since[CLOCK_TEXT_SIZE], until[CLOCK_TEXT_SIZE];
+    cli_note(cli, "%s since %s: %zu sent, %zu perhaps sent, %zu refused or returned, and %zu put on hold%s",
+             restore->action->source.kind, clock_format(restore->since_us, since), counts->sent, counts->perhaps_sent,
+             counts->unpaid, counts->held, restore->action->is_dry ? "; nothing was changed" : "");
+    if (counts->held > 0)
+        cli_note(cli, "the restore may have undone the causes of those holds, so each waits for a retry");
+    if (find_gap_end(restore) > 0)
+        cli_note(cli,
+                 "warning: the coordinator does not know either what was sent until %s. Each transfer and period that "
+                 "may have been paid by then waits for a person, unless the Sender's find sees the payment",
+                 clock_format(find_gap_end(restore), until));
+    cli_note(cli, "notices of returns since %s may be lost: have the bank repeat them, or record each with 'leasectl "
+                  "transfer resolve --returned'", since);
+}
+
+static void tell_of_files(const struct restore *restore, const size_t counts[static FATES]) {
+    struct cli *cli = restore->action->cli;
+    char since[CLOCK_TEXT_SIZE];
+    cli_note(
+        cli,
+        "since %s: %zu ran and run again, %zu ran and have no row here, and %zu that had not begun are cancelled%s",
+        clock_format(restore->since_us, since), counts[AGAIN], counts[NO_ROW], counts[CANCELLED],
+        restore->action->is_dry ? "; nothing was changed" : "");
+    if (counts[NO_ROW] > 0)
+        cli_note(
+            cli,
+            "warning: the no_row files may be gone, although the database refers to them; a worker may also have "
+            "kept them. Look for each in the store, and restore the missing ones or remove their references. Keep this "
+            "list; a later run needs --since to give it again");
+    if (restore->facts[STRANGERS] > 0)
+        cli_note(cli,
+                 "warning: other outboxes feed this kind, so the list has their items too, and those without a row "
+                 "were not cancelled. A worker that does not check for references will delete their files");
+    if (find_gap_end(restore) > 0)
+        cli_note(cli, "warning: the dump is older than the kind's --keep or than this installation, so the list lacks "
+                      "files that were deleted earlier: compare the database with the store");
+}
+
 static void print(const struct restore *restore) {
     struct cli *cli = restore->action->cli;
     const struct db_result *items = restore->items;
     size_t counts[FATES] = {0};
-    char since[CLOCK_TEXT_SIZE];
     struct output output;
     output_begin(&output, cli->out, cli->format, cli->colored, columns, sizeof columns / sizeof *columns);
     for (size_t i = 0; i < db_rows(items); i++) {
@@ -170,62 +228,50 @@ static void print(const struct restore *restore) {
     }
     output_end(&output);
     fflush(cli->out);
-    cli_note(
-        cli,
-        "since %s: %zu ran and run again, %zu ran and have no row here, and %zu that had not begun are cancelled%s",
-        clock_format(restore->since_us, since), counts[AGAIN], counts[NO_ROW], counts[CANCELLED],
-        restore->action->is_dry ? "; nothing was changed" : "");
-    if (restore->transfers.count > 0)
-        cli_note(cli,
-                 "%zu transfers %s their records back. A Sender asks the bank about each that may be paid, or lists "
-                 "it as undecided. Those of a period that the dump has not released follow with its release. "
-                 "Afterwards, record each return since the dump with 'leasectl transfer resolve --returned'",
-                 restore->transfers.count, restore->action->is_dry ? "would get" : "have");
-    else if (counts[NO_ROW] > 0)
-        cli_note(
-            cli,
-            "warning: the no_row files may be gone, although the database refers to them; a worker may also have "
-            "kept them. Look for each in the store, and restore the missing ones or remove their references. Keep this "
-            "list; a later run needs --since to give it again");
-    if (restore->facts[STRANGERS] > 0)
-        cli_note(cli,
-                 "warning: other outboxes feed this kind, so the list has their items too, and those without a row "
-                 "were not cancelled. A worker that does not check for references will delete their files");
-    if (restore->transfers.has_lost_redo)
-        cli_note(cli, "warning: a period was redone after the dump, which has its earlier amounts. Redo it again "
-                      "while the kind is paused or its workers are stopped, or a payee who is still unpaid can get "
-                      "the earlier amount");
-    if (is_dump_too_old(restore))
-        cli_note(cli, "warning: the dump is older than the kind's --keep or than this installation, so the list lacks "
-                      "files that were deleted "
-                      "earlier: compare the database with the store. It also lacks earlier transfers, which a Sender "
-                      "without a lookup would send again: before the application starts, set the release's 'first' "
-                      "to the period after those that are forgotten");
+    if (restore->has_transfers)
+        tell_of_transfers(restore);
+    else
+        tell_of_files(restore, counts);
+}
+
+/* The coordinator's copy of a transfer replaces the doubt, unless a loss of the topics may have left that copy behind. */
+static bool repair(struct restore *restore, struct error *error) {
+    struct outbox_action *action = restore->action;
+    if (action->is_dry || !restore->has_transfers)
+        return settle(restore, error);
+    bool has_gap = find_gap_end(restore) > 0, may_be_behind = restore->since_us < restore->facts[FORGOT_AT];
+    bool has_unexported = false;
+    if (!periods_withdraw_lost(action->db, action->sender.db, action->source.kind, restore->transfers.intact_periods,
+                               error) ||
+        (has_gap && !doubt_gap(restore, error)) || !settle(restore, error) ||
+        (may_be_behind && !doubt_gap(restore, error)) ||
+        !transfer_record_doubt_unexported(action->sender.db, &has_unexported, error))
+        return false;
+    if (has_unexported)
+        cli_note(action->cli, "warning: the dump has transfers that wait for a batch file, and a lost export may have "
+                              "listed them. 'leasectl books export KIND/JOB/PERIOD --file restored' prints them: "
+                              "upload only those that the bank does not have");
+    return true;
 }
 
 static bool reconcile(struct restore *restore, struct error *error) {
     struct outbox_action *action = restore->action;
     const char *kind = action->source.kind;
     bool was_paused = false;
-    if ((!action->is_dry && !outbox_action_pause(action, &was_paused, error)) ||
-        !doubt_older_transfers(restore, error) || !settle(restore, error))
+    if (!look_for_transfers(restore, error) || (!action->is_dry && !outbox_action_pause(action, &was_paused, error)) ||
+        !repair(restore, error))
         return false;
     print(restore);
     if (action->is_dry)
         return true;
-    bool has_unexported = false;
-    if (restore->transfers.count > 0 && !transfer_record_doubt_unexported(action->sender.db, &has_unexported, error))
-        return false;
-    if (has_unexported)
-        cli_note(action->cli, "warning: the dump has transfers that wait for a batch file, and a lost export may have "
-                              "listed them. 'leasectl books export KIND/JOB/PERIOD --file restored' prints them: "
-                              "upload only those that the bank does not have");
     if (was_paused)
         cli_note(action->cli, "%s was paused before, and stays so until 'leasectl resume %s'", kind, kind);
+    else if (restore->has_transfers)
+        cli_note(action->cli, "%s stays paused until 'leasectl recover' resumes it", kind);
     const char *const parameters[] = {kind, LOG_N(restore->facts[HIGHEST_MARK]), NULL};
     return outbox_db_call(action->sender.db, "raise_mark", parameters, NULL, error) &&
            outbox_action_allow(action, "restored", error) &&
-           (was_paused || outbox_action_send(action, LEASE_COMMAND_RESUME, kind, true, error));
+           (was_paused || restore->has_transfers || outbox_action_send(action, LEASE_COMMAND_RESUME, kind, true, error));
 }
 
 static enum cli_exit act(struct outbox_action *action) {
@@ -238,6 +284,7 @@ static enum cli_exit act(struct outbox_action *action) {
     action->cause = "restore";
     if (since != NULL && rfc3339_parse(since, strlen(since), &restore.since_us) != RFC3339_OK)
         return cli_fail(cli, CLI_USAGE, "write it like 2026-07-01T03:00:00+09:00", "invalid --since '%s'", since);
+    restore.transfers.intact_periods = memory_or_exit(json_object());
     bool is_ok = await_silence(&restore, &live_name, &error);
     if (is_ok && live_name.size > 0)
         code = cli_fail(cli, CLI_DATA, "if this database replaces that one, stop that forwarder first",
@@ -250,6 +297,7 @@ static enum cli_exit act(struct outbox_action *action) {
     buf_release(&live_name);
     db_result_free(restore.items);
     free(restore.fates);
+    json_decref(restore.transfers.intact_periods);
     return code;
 }
 
@@ -261,8 +309,8 @@ const struct cli_command command_outbox_restored = {
     .name = "outbox restored",
     .usage = "KIND [--dry-run] [--since TIME] --actor NAME --reason TEXT",
     .summary = "reconcile the outbox after a restore of the application's database",
-    .help = "Run it before the application starts again. It holds the kind, lists the items that were sent since\n"
-            "the dump, reconciles each, and lets forwarders go on:\n"
+    .help = "This is a step of 'leasectl recover'. Run it before the application starts again. It pauses the kind,\n"
+            "lists the items that were sent since the dump, reconciles each, and lets forwarders go on:\n"
             "\n"
             "  again       it ran, and its row is back. It runs again, because the restore undid its writes to the\n"
             "              database, and it can no longer be withdrawn\n"
@@ -270,7 +318,7 @@ const struct cli_command command_outbox_restored = {
             "              if the store lacks it, restore the file or remove the reference\n"
             "  cancelled   it had not begun, and the restored database has not sent it\n"
             "\n"
-            "If it is interrupted, run it again; the kind stays paused until then.\n"
+            "If it is interrupted, run it again; the kind stays paused until then. Transfers stay paused anyway.\n"
             "A copy whose original is still forwarded is refused; finding that out can take 15 s.\n"
             "Needs a forwarder's privileges, and read access to the coordinator's database.\n",
     .examples = "$ leasectl outbox restored files --actor ann --reason restore -o "

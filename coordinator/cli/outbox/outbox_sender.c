@@ -28,8 +28,10 @@ static bool take_result(void *context, const struct document *result, struct err
     return true;
 }
 
-static void take_other(void *sender, const struct document *result) {
-    outbox_endings_note(&((struct outbox_sender *)sender)->endings, result);
+static void take_other(void *context, const struct document *result) {
+    struct outbox_sender *sender = context;
+    outbox_endings_note(&sender->endings, result);
+    sender->has_seen_decision |= outbox_decisions_is_news(result);
 }
 
 bool outbox_sender_open(struct outbox_sender *sender, struct cli *cli, struct error *error) {
@@ -91,9 +93,9 @@ bool outbox_sender_report(struct outbox_sender *sender, struct outbox_source *so
         return false;
     source->has_known &= sender->purge == NULL || !outbox_purge_needs_floor(sender->purge);
     struct buf members = BUF_INIT;
-    buf_appendf(&members, ",\"highest_fence\":%lld,\"late_ms\":%lld,\"refused\":%lld%s",
+    buf_appendf(&members, ",\"highest_fence\":%lld,\"late_ms\":%lld,\"refused\":%lld,\"copied\":%lld%s",
                 (long long)sender->highest_fence, (long long)source->late_ms, (long long)source->refused,
-                resumes ? ",\"resumes\":true" : "");
+                (long long)source->decisions.copied, resumes ? ",\"resumes\":true" : "");
     bool is_ok = outbox_sender_announce(sender, source, buf_text(&members), error);
     buf_release(&members);
     return is_ok;

@@ -12,6 +12,7 @@ struct outbox_sender {
     struct exchange *exchange;
     struct outbox_endings endings;
     size_t taken, ended; /* by the last outbox_sender_run */
+    bool has_seen_decision; /* An operator's command has passed on the results. */
 
     struct outbox_purge *purge; /* gets the fence floor; may be NULL */
     int64_t highest_fence, fence_read_us;

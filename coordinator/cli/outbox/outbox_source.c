@@ -61,6 +61,7 @@ void outbox_source_note(struct outbox_source *source, const struct document *res
     source->has_known = document_number(result, "outbox.mark", &source->known);
     copy_text(result, "outbox.problem", source->problem, sizeof source->problem);
     copy_text(result, "outbox.advice", source->advice, sizeof source->advice);
+    outbox_decisions_note(&source->decisions, result);
     if (source->is_allowed)
         memcpy(source->was, source->server, sizeof source->was);
     if (document_number(result, "outbox.dead", &source->dead))

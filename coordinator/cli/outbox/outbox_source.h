@@ -5,6 +5,7 @@
 
 #include "common/lease.h"
 #include "coordinator/cli/appdb/app_db.h"
+#include "coordinator/cli/outbox/outbox_decisions.h"
 #include "coordinator/compose/document.h"
 
 #define OUTBOX_SUBJECT "~outbox"
@@ -24,6 +25,7 @@ struct outbox_source {
     int64_t known, dead;
     char problem[16], advice[512]; /* empty if there is none */
     char was[OUTBOX_PLACE_SIZE];
+    struct outbox_decisions decisions; /* Only a forwarder asks for them, and it must reset them at its end. */
 };
 
 /* Reads the identity. With `has_known`, that advances the mark. */

@@ -9,8 +9,7 @@
 
 #define LOST "a restore has lost its record"
 
-/* The columns of transfer_amounts.sql. LAST_DUE and SEAL are those of the transfer's latest item, and LAST_SEAL is that
- * of the period's latest result. UPHELD has a comma before and after each number. */
+/* The columns of transfer_amounts.sql. UPHELD has a comma before and after each number. */
 enum {
     NAME,
     STATE,
@@ -23,9 +22,7 @@ enum {
     IS_PAID_ELSEWHERE,
     IS_LISTED,
     UPHELD,
-    LAST_DUE,
-    SEAL,
-    LAST_SEAL,
+    IS_SENT,
     COLUMNS
 };
 
@@ -33,6 +30,7 @@ struct transfer {
     const char *copy[COLUMNS];
     long payment;                  /* that of the copy */
     struct transfer_record record; /* as the dump has it, and then as it must be */
+    bool has_lost_hold;            /* The restore may have undone the hold's cause, such as a closed account. */
 };
 
 static bool copy_is(const struct transfer *transfer, int column, const char *text) {
@@ -44,21 +42,8 @@ static void set(struct buf *field, const char *text) {
     buf_append_text(field, text);
 }
 
-static bool has_lost_redo(const struct transfer *transfer) {
-    const struct buf *seal = &transfer->record.seal;
-    return seal->size > 0 && !copy_is(transfer, LAST_SEAL, "") && !copy_is(transfer, LAST_SEAL, seal->data);
-}
-
-/* Whether the transfer would leave by itself, with an amount that the lost redo had corrected. */
-static bool would_send_old_amount(const struct transfer *transfer) {
-    bool is_sendable =
-        copy_is(transfer, STATE, "unsent") || copy_is(transfer, STATE, "held") || copy_is(transfer, STATE, "denied");
-    return is_sendable && has_lost_redo(transfer) && !copy_is(transfer, SEAL, buf_text(&transfer->record.seal)) &&
-           !copy_is(transfer, LAST_DUE, buf_text(&transfer->record.due));
-}
-
 static const char *present_state(const struct transfer *transfer) {
-    return would_send_old_amount(transfer) ? "refused" : transfer->copy[STATE];
+    return transfer->has_lost_hold ? "refused" : transfer->copy[STATE];
 }
 
 /* Whether the transfer must not be sent by itself, even if the bank's lookup does not find it. A copy has no key number
@@ -72,8 +57,8 @@ static bool needs_operator(const struct transfer *transfer) {
 }
 
 static const char *describe_loss(const struct transfer *transfer) {
-    if (would_send_old_amount(transfer))
-        return "a restore has undone a redo that changed its amount: retry it once you have repeated that redo";
+    if (transfer->has_lost_hold)
+        return "it was on hold, and a restore may have undone the cause: enter that again, and then retry it";
     if (!copy_is(transfer, STATE, "begun") || !copy_is(transfer, AMOUNT, "0"))
         return LOST;
     return copy_is(transfer, IS_PAID_ELSEWHERE, "1") ? LOST ", and the amount that was paid by other means is unknown"
@@ -115,18 +100,34 @@ static bool read_records(struct app_db *db, struct transfer *transfers, size_t c
     return is_ok;
 }
 
+static void count_transfer(struct transfer_restore *restore, const struct transfer *transfer) {
+    if (copy_is(transfer, IS_SENT, "1"))
+        restore->sent++;
+    else if (copy_is(transfer, STATE, "begun") || copy_is(transfer, STATE, "disputed"))
+        restore->perhaps_sent++;
+    else if (transfer->has_lost_hold)
+        restore->held++;
+    else if (copy_is(transfer, STATE, "refused") || copy_is(transfer, STATE, "returned"))
+        restore->unpaid++;
+}
+
 static bool write_records(struct transfer_restore *restore, struct transfer *transfers, size_t count,
                           struct error *error) {
     struct app_db *db = restore->action->sender.db;
     struct buf rows = BUF_INIT;
-    bool is_ok = transfer_record_require_tables(db, error) && read_records(db, transfers, count, error);
+    bool is_dry = restore->action->is_dry;
+    bool is_ok = (is_dry || transfer_record_require_tables(db, error)) &&
+                 (read_records(db, transfers, count, error) || (is_dry && strcmp(error->code, "42P01") == 0));
     for (struct transfer *one = transfers; is_ok && one < transfers + count; one++) {
-        restore->has_lost_redo |= has_lost_redo(one);
         const char *sends = needs_operator(one) ? TRANSFER_SENDS_MAX : "0";
-        if (update_record(one))
-            is_ok = transfer_record_append_row(one->copy[NAME], &one->record, sends, &rows, error);
+        bool was_held = transfer_record_is(&one->record, "held") && transfer_record_get_payment(&one->record) == one->payment;
+        one->has_lost_hold = copy_is(one, STATE, "held") && !was_held;
+        if (!update_record(one))
+            continue;
+        count_transfer(restore, one);
+        is_ok = transfer_record_append_row(one->copy[NAME], &one->record, sends, &rows, error);
     }
-    is_ok = is_ok && transfer_record_write_rows(db, &rows, error);
+    is_ok = is_ok && (is_dry || transfer_record_write_rows(db, &rows, error));
     buf_release(&rows);
     return is_ok;
 }
@@ -152,14 +153,23 @@ static bool write_notices(struct app_db *db, const struct transfer *transfer, st
     return true;
 }
 
+/* A payment is booked as soon as its period's output is there, even if a late change holds up the release. */
+static bool can_be_booked(const struct transfer_restore *restore, const struct transfer *transfer) {
+    const char *name = transfer->copy[NAME], *end = name;
+    for (int i = 0; i < 3; i++)
+        end = strchr(end + 1, '/');
+    return copy_is(transfer, IS_SENT, "1") && json_object_getn(restore->intact_periods, name, (size_t)(end - name));
+}
+
 /* A listed item must end before it can be requested again. A period that the dump has not released enqueues its own. */
-static bool request_again(struct outbox_action *action, const struct transfer *transfer, struct buf *requests,
+static bool request_again(struct transfer_restore *restore, const struct transfer *transfer, struct buf *requests,
                           struct error *error) {
+    struct outbox_action *action = restore->action;
     const char *name = transfer->copy[NAME];
     if (copy_is(transfer, IS_LISTED, "1") && !outbox_action_send(action, LEASE_COMMAND_DISMISS, name, false, error))
         return false;
-    bool needs_row =
-        !copy_is(transfer, IS_NEW, "1") && transfer->record.seal.size > 0 && outbox_action_find(action, name) == NULL;
+    bool needs_row = !copy_is(transfer, IS_NEW, "1") && outbox_action_find(action, name) == NULL &&
+                     (transfer->record.seal.size > 0 || can_be_booked(restore, transfer));
     return !needs_row || transfer_record_append_request(action->sender.db, name, &transfer->record, requests, error);
 }
 
@@ -171,13 +181,12 @@ static bool restore_all(struct transfer_restore *restore, const struct db_result
         for (size_t column = 0; column < COLUMNS; column++)
             transfers[i].copy[column] = db_text(copies, i, column, NULL);
         transfers[i].payment = strtol(transfers[i].copy[PAYMENT], NULL, 10);
-        restore->count += !copy_is(&transfers[i], IS_NEW, "1");
     }
     struct buf requests = BUF_INIT;
-    bool is_ok = action->is_dry || write_records(restore, transfers, count, error);
+    bool is_ok = write_records(restore, transfers, count, error);
     for (size_t i = 0; is_ok && !action->is_dry && i < count; i++)
         is_ok = write_notices(action->sender.db, &transfers[i], error) &&
-                request_again(action, &transfers[i], &requests, error);
+                request_again(restore, &transfers[i], &requests, error);
     is_ok = is_ok && transfer_record_write_requests(action->sender.db, action->source.kind, &requests, error);
     buf_release(&requests);
     for (size_t i = 0; i < count; i++)

@@ -4,10 +4,13 @@
 
 #include "coordinator/cli/outbox/outbox_action.h"
 
+#include <jansson.h>
+
 struct transfer_restore {
     struct outbox_action *action;
-    size_t count;       /* of the transfers that have had an attempt or a verdict */
-    bool has_lost_redo; /* The dump has the amounts of an earlier seal. */
+    json_t *intact_periods; /* by run: those whose last result the backup has */
+    /* The transfers whose record the backup lacks, by what has become of them. */
+    size_t sent, perhaps_sent, held, unpaid;
 };
 
 /* Restores the transfers among `keys`, a JSON array, and lets a Sender look at each again. It can be repeated. */

@@ -65,6 +65,7 @@ static bool leap(struct jump *jump, const char *actor, const char *reason, struc
     const struct recovery_options request = {
         .kafka = &settings, .topic_prefix = cli_topic_prefix(jump->cli), .group = cli_group(jump->cli),
         .topic_number = jump->topics_number, .topic_fence = jump->topics_fence, .actor = actor, .reason = reason,
+        .pauses_transfers = true,
     };
     jump->is_counted = cli_get_kafka(jump->cli, &settings, error) && recovery_run(jump->db, &request, &jump->recovery, error);
     if (!jump->is_counted && strcmp(error->code, "42883") == 0)
@@ -125,6 +126,8 @@ static enum cli_exit run(struct cli *cli) {
     if (is_ok && !only_looks)
         cli_note(cli, jump.recovery.floor > 0 ? "jumped; coordinators can now resume"
                                               : "no jump was needed: the server is unchanged, and the topics are not ahead");
+    if (is_ok && jump.recovery.has_paused)
+        cli_note(cli, "the transfers stay paused until 'leasectl recover' has checked each application's database");
     db_result_free(jump.state);
     db_free(jump.db);
     return code;
@@ -143,7 +146,8 @@ const struct cli_command command_jump = {
         "Coordinators jump automatically when the server's identity changes. If the topics are ahead of the\n"
         "same server, as when a base backup is started without recovery, they refuse to work until you run\n"
         "this. Leases whose end was published stay ended, and no generation is used twice. Other grants that\n"
-        "only the topics know become stale, and commands sent since the backup are decided again.\n",
+        "only the topics know become stale, and commands sent since the backup are decided again.\n"
+        "It is a step of 'leasectl recover', and leaves the transfers paused for that.\n",
     .examples =
         "$ leasectl jump --plan\n"
         "  counts the leases that would be recovered, and warns if retention has deleted results\n"

@@ -174,6 +174,7 @@ BEGIN
     VALUES (v_number, coalesce(p_at, clock_timestamp()), 'paused', k.kind, k.kind, 'pause', '/budget', 'budget-' || v_number,
             json_build_object('actor', 'budget', 'reason', format('more than %s new items in %s s; check that they are meant',
                               k.budget, trim_scale(k.budget_ms / 1000.0)))::text, false, false);
+    PERFORM lease.note_decision(k.kind, '', coalesce(p_at, clock_timestamp()));
     PERFORM pg_notify('lease_journal', concat(v_number, ' '));
   END LOOP;
 END

@@ -45,7 +45,7 @@ BEGIN
       IF c.is_item IS NOT TRUE THEN
         v_head := i;
       END IF;
-      IF c.command IN ('pause', 'resume') AND c.refusal IS NULL AND c.repeat IS NULL THEN
+      IF results[i].outcome IN ('paused', 'resumed') THEN
         k.is_paused := c.command = 'pause';
         p_batch.kinds[array_position(p_batch.kind_names, c.kind)] := k;
       END IF;

@@ -45,7 +45,8 @@ BEGIN
     'advice', (SELECT x.advice FROM lease.outbox_sources x WHERE x.kind = s.kind AND x.place = s.place AND x.server = s.server),
     'floor', (SELECT lease.floor_members()::jsonb WHERE v_known IS NULL AND v_told ? 'highest_fence'),
     'dead', (SELECT count(*) FROM (SELECT FROM lease.lease l WHERE l.state = 'dead' AND l.kind = c.kind AND l.dismissed_at IS NULL
-                                    LIMIT dead_max) q))));
+                                    LIMIT dead_max) q))
+    || CASE WHEN s.is_allowed AND v_told ? 'copied' THEN lease.decisions_after(c.kind, (v_told ->> 'copied')::bigint) ELSE '{}' END));
   RETURN r;
 END
 $$;

@@ -52,8 +52,9 @@ BEGIN
   IF FOUND THEN
     PERFORM lease.note_answers(c, ARRAY(SELECT d FROM jsonb_array_elements_text(v_doubts) d WHERE lease.finding_in(d) = 'redo_pays_carried'));
     PERFORM lease.note_answers(c, ARRAY[x.cause]) FROM lease.period_report x
-      WHERE x.lease = l.lease AND x.kind = l.kind AND lease.finding_in(x.cause) = 'redo_in_doubt';
+      WHERE x.lease = l.lease AND x.kind = l.kind AND lease.is_late_doubt(x.cause);
     r.outcome := 'dismissed';
+    r.basis := jsonb_build_object('doubts_dismissed_by', coalesce(c.holder, c.source));   -- for a restore
     r.payload := lease.operator_of(c);
   END IF;
   r.holder := NULL;

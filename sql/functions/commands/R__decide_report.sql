@@ -83,7 +83,7 @@ BEGIN
   END IF;
   r.reason := c.why;
   -- A doubt that the release has found since a dismissal needs a dismissal of its own.
-  IF v_finding IS DISTINCT FROM 'redo_in_doubt' OR lease.find_answer(c) IS NOT NULL THEN
+  IF NOT lease.is_late_doubt(c.why) OR lease.find_answer(c) IS NOT NULL THEN
     SELECT h.doubts_dismissed_by INTO v_doubts_dismissed_by FROM lease.period_history h WHERE h.lease = c.subject AND h.kind = c.kind;
   END IF;
   r.basis := nullif(jsonb_strip_nulls(jsonb_build_object('code', (l.health).code, 'doubts_dismissed_by', v_doubts_dismissed_by,

@@ -6,7 +6,7 @@ SET LOCAL ROLE lease_owner;
 
 -- The commands that need no grant, and so could act on a lease a second time.
 CREATE OR REPLACE FUNCTION lease.can_be_superseded(p_command text) RETURNS boolean
-LANGUAGE sql IMMUTABLE AS $$ SELECT p_command IN ('start', 'request', 'retry', 'cancel', 'dismiss', 'retire') $$;
+LANGUAGE sql IMMUTABLE AS $$ SELECT p_command IN ('start', 'request', 'retry', 'cancel', 'dismiss', 'retire', 'pause', 'resume') $$;
 
 -- Where to read: records numbered above `journal_number` lie at or after these offsets. Locks: bundles, the journal.
 CREATE OR REPLACE FUNCTION lease.begin_recovery()
@@ -31,10 +31,14 @@ BEGIN
   INSERT INTO lease.lost_record
   SELECT r.number, r.kind, coalesce(item, r.lease), coalesce(r.generation, 1), n.state, CASE WHEN item IS NULL THEN r.fence END,
          r.min_fence, r.holder, CASE WHEN item IS NULL THEN r.claim_id END, r.since, r.attempt, r.step, n.command,
-         lease.message_key(r.command ->> 'source', r.command ->> 'id'), r.outcome IS NOT NULL, r.digest, r.committing, r.code
+         lease.message_key(r.command ->> 'source', r.command ->> 'id'), r.outcome IS NOT NULL, r.digest, r.committing, r.code,
+         CASE WHEN r.transfer IS NOT NULL THEN jsonb_build_object('transfer', r.transfer)
+              WHEN r.outcome IN ('paused', 'resumed') THEN jsonb_build_object('is_paused', r.outcome = 'paused', 'cause', r.cause, 'operator', r.operator)
+              WHEN r.outcome = 'finished' AND r.job IS NOT NULL THEN jsonb_strip_nulls(jsonb_build_object('result', lease.period_result(r.result::text)))
+              WHEN r.outcome = 'dismissed' AND r.doubts_dismissed_by IS NOT NULL THEN jsonb_build_object('doubts_dismissed_by', r.doubts_dismissed_by) END
     FROM json_to_recordset(p_records) r (number bigint, outcome text, kind text, lease text, generation int, state text,
            fence bigint, min_fence bigint, holder text, claim_id uuid, since timestamptz, attempt int, step text, command json, result json,
-           digest text, committing boolean, code text)
+           digest text, committing boolean, code text, transfer jsonb, cause text, operator jsonb, job text, doubts_dismissed_by text)
    CROSS JOIN LATERAL (
          SELECT CASE WHEN r.min_fence IS NOT NULL THEN nullif(r.state, 'absent') END AS state,
                 split_part(r.command ->> 'type', '.', 2) AS command,
@@ -136,7 +140,6 @@ BEGIN
   END LOOP;
   PERFORM lease.note_replays();
   PERFORM lease.note_evidence();
-  PERFORM lease.recover_transfers();
 
   DELETE FROM lease.pending_rerun p USING lease.lost_endings e JOIN lease.lease l USING (lease, kind)
    WHERE p.lease = e.lease AND p.kind = e.kind AND e.generation > coalesce(l.generation, 1);   -- it has run
@@ -178,7 +181,14 @@ BEGIN
     v_events := lease.begin_rerun(pending, p_at);
     PERFORM lease.append_events(lease.next_numbers(1, p_at), p_at, v_events) WHERE v_events IS NOT NULL;
   END LOOP;
+  PERFORM lease.recover_attempts(p_at);
   PERFORM lease.note_periods(v_last);
+  PERFORM lease.recover_results();
+  PERFORM lease.note_decision(e.kind, e.lease, p_at) FROM lease.lost_endings e JOIN lease.kind k USING (kind)
+    WHERE k.mode = 'run' AND strpos(e.lease, '/') > 0;
+  PERFORM lease.recover_transfers(p_at);
+  PERFORM lease.set_pause(q.kind, (q.facts -> 'is_paused')::boolean, q.facts ->> 'cause', q.facts #>> '{operator,actor}', q.facts #>> '{operator,reason}')
+     FROM (SELECT DISTINCT ON (r.kind) r.kind, r.facts FROM lease.lost_record r WHERE r.facts ? 'is_paused' ORDER BY r.kind, r.number DESC) q;
   DELETE FROM lease.lost_record;
   DELETE FROM lease.scan_start;
 END

@@ -7,6 +7,14 @@ LANGUAGE sql STABLE AS $$
   SELECT encode(sha256(convert_to(p_cause, 'UTF8')), 'hex')
 $$;
 
+-- Whether a report is a doubt that the release has found, after the period had finished.
+CREATE OR REPLACE FUNCTION lease.is_late_doubt(p_cause text) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN (lease.finding_in(p_cause) IN ('redo_in_doubt', 'may_be_paid')) IS TRUE;
+END
+$$;
+
 -- The value for a dismissal's `seen`. It changes when the dismissal would answer something else. p_what is `doubts`, a finding's
 -- code, or NULL. The result is NULL if the lease has no doubt or late change to dismiss.
 CREATE OR REPLACE FUNCTION lease.seen_token(p_kind text, p_lease text, p_what text) RETURNS text
@@ -17,7 +25,7 @@ DECLARE
 BEGIN
   SELECT * INTO r FROM lease.period_report x WHERE x.lease = p_lease AND x.kind = p_kind;
   IF p_what = 'doubts' THEN
-    SELECT concat(extract(epoch FROM h.changed_at), CASE lease.finding_in(r.cause) WHEN 'redo_in_doubt' THEN r.cause END) INTO v_state
+    SELECT concat(extract(epoch FROM h.changed_at), CASE WHEN lease.is_late_doubt(r.cause) THEN r.cause END) INTO v_state
       FROM lease.period_history h WHERE h.lease = p_lease AND h.kind = p_kind AND h.state = 'finished';
   ELSIF r.code = 'changed' THEN
     v_state := extract(epoch FROM coalesce(r.reported_at, r.since))::text;

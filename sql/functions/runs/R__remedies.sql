@@ -8,6 +8,8 @@ DECLARE
   v_run constant text := lease.shell_word(p_kind || '/' || p_lease);
   v_job constant text := lease.shell_word(p_kind || '/' || coalesce(p_job, p_lease));
   v_period constant text := substr(p_lease, length(p_job) + 1);
+  v_release constant text := coalesce((SELECT CASE count(*) WHEN 1 THEN min(f.job) END FROM lease.follower f
+                                        WHERE f.after = p_job AND f.kind = p_kind), 'RELEASE');
   v_redone_job text := p_job;
   v_followers text;
 BEGIN
@@ -23,7 +25,7 @@ BEGIN
     LEFT JOIN lease.lease l ON l.lease = f.job || v_period AND l.kind = f.kind
     LEFT JOIN lease.period_history h ON h.lease = f.job || v_period AND h.kind = f.kind
    WHERE f.after = v_redone_job AND f.kind = p_kind
-     AND (f.job = p_job OR 'same_money' = ANY (p_remedy) OR h.state = 'finished' OR 'input_restored' = ANY (p_remedy) AND h.lease IS NOT NULL
+     AND (f.job = p_job OR p_remedy && '{same_money,same_input}' OR h.state = 'finished' OR 'input_restored' = ANY (p_remedy) AND h.lease IS NOT NULL
           OR l.state IN ('held', 'finished')
           OR (l.health).commit_generation IS NOT NULL OR (l.health).failures > 0);
   RETURN (
@@ -33,7 +35,8 @@ BEGIN
                                          ' --despite ' || lease.shell_word(v_followers),
                                          concat(' --finding ' || nullif(p_code, 'late_change'),
                                                 ' --seen ' || lease.seen_token(p_kind, p_lease, p_code)),
-                                         concat(' --doubts', ' --seen ' || lease.seen_token(p_kind, p_lease, 'doubts'))),
+                                         concat(' --doubts', ' --seen ' || lease.seen_token(p_kind, p_lease, 'doubts')),
+                                         lease.shell_word(p_kind || '/' || v_release || v_period)),
                                   c.destroys) -> 0
                      ORDER BY array_position(p_remedy, c.name))
       FROM lease.choice_types c

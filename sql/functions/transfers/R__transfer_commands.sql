@@ -147,6 +147,7 @@ BEGIN
     d.lease.health.code := 'dropped';
   END IF;
   PERFORM lease.write_transfer(t);
+  d.result.basis := lease.describe_transfer(t, d.lease, c.serial);
   RETURN d;
 END
 $$;

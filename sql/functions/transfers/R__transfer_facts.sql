@@ -141,18 +141,4 @@ BEGIN
 END
 $$;
 
--- Part of lease.recover. The topics have the lost grants and cancels of transfers, but not what their Senders have reported.
-CREATE OR REPLACE FUNCTION lease.recover_transfers() RETURNS void
-LANGUAGE plpgsql AS $$
-BEGIN
-  UPDATE lease.transfer_payment t
-     SET state = 'begun', amount = lease.amount_begun(t, l), sendable_since = least(t.sendable_since, g.since), retried_after = NULL
-    FROM (SELECT r.kind, r.lease, min(r.since) AS since FROM lease.lost_record r WHERE r.since IS NOT NULL GROUP BY 1, 2) g
-    JOIN lease.lease l ON l.lease = g.lease AND l.kind = g.kind
-   WHERE t.lease = g.lease AND t.kind = g.kind AND t.state IN ('new', 'unsent', 'held', 'denied', 'refused', 'returned');
-  UPDATE lease.transfer_payment t SET is_stopped = true FROM lease.lost_endings e
-   WHERE t.lease = e.lease AND t.kind = e.kind AND e.state = 'cancelled' AND e.number > 0;   -- Number 0 is an end that was not published.
-END
-$$;
-
 RESET ROLE;

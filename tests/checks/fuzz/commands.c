@@ -373,6 +373,7 @@ void commands_write_data(const struct command *command, struct buf *json) {
         write_number(json, "highest_fence", command->outbox.highest_fence);
         write_number(json, "late_ms", command->outbox.late_ms);
         write_number(json, "refused", command->outbox.refused);
+        write_number(json, "copied", command->outbox.copied);
         write_boolean(json, "resumes", command->outbox.resumes);
         write_text(json, "allow", command->code);
         write_text(json, "actor", command->holder);

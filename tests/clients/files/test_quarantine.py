@@ -117,7 +117,7 @@ def test_a_restored_database__gets_its_files_back_and_its_purges(place, site):
         rows = place.ctl_json("stuck", "--problem", "outbox_held", app_database=site.app.url)
         return [row["choices"][0]["command"] for row in rows if row["subject"] == site.kind]
 
-    assert held() == [f"leasectl outbox restored {site.kind} --actor NAME --reason TEXT"]
+    assert held() == ["leasectl recover --actor NAME --reason TEXT"]
     assert {row["fate"] for row in site.ctl("restored", site.kind, *WHO).check(0).json} == {"no_row"}
     deleter.claim_store()  # On PostgreSQL, the dump has created the tables anew.
     assert held() == [] and [one.subject for one in deleter.restore(site.kind)] == ["a"]

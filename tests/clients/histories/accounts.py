@@ -28,7 +28,7 @@ class Account:
 
     def __init__(self, payee, currency, bank):
         self.key, self.bank = f"{payee}/{currency}", bank
-        self.due, self.approved = 0, set()
+        self.due = 0
         self.payments, self.by_hand = [], []
         self.correction = 0
         """What the operator has booked for a later period."""
@@ -36,7 +36,6 @@ class Account:
         """Why nothing may leave until a person asks for it."""
         self.is_dismissed = False
         self.is_held = False
-        self.was_requested = False
         self.faults = []
         self.answers = {}
         """What the bank repeats for each idempotency key."""
@@ -60,7 +59,6 @@ class Account:
         self.by_hand.append(amount)
 
     def send(self, reference, key, amount):
-        self.was_requested = True
         if "unavailable" in self.faults:
             return UNAVAILABLE
         if "loses-request" in self.faults:
@@ -73,7 +71,7 @@ class Account:
 
     def _carry_out(self, reference, amount):
         self.check(not self.standing and not self.by_hand, "Once", "it was sent twice")
-        self.check(amount in self.approved and amount > 0, "Approved", f"{amount} was sent")
+        self.check(amount == self.due and amount > 0, "Approved", f"{amount} was sent")
         self.check(not self.stops, "Stopped stays stopped", f"it was sent after {' and '.join(sorted(self.stops))}")
         self.check(not self.is_held, "Stopped stays stopped", "it was sent while held")
         if "closed" in self.faults:
@@ -103,6 +101,7 @@ class Bank(socketserver.ThreadingMixIn, loopback.Server):
             fields = dict(urllib.parse.parse_qsl(url.query))
             with self.server.lock:
                 account = self.server.accounts[fields.pop("account")]
+                account.check(not self.server.is_paused, "Stopped stays stopped", "the bank was called in a pause")
                 answer = account.send(**fields) if url.path == "/send" else account.find(**fields)
                 self.server.before_answer()
             self.reply(*answer)
@@ -111,4 +110,5 @@ class Bank(socketserver.ThreadingMixIn, loopback.Server):
         super().__init__(self.Handler)
         self.url, self.lock = f"http://127.0.0.1:{self.server_port}", threading.Lock()
         self.accounts = {}
+        self.is_paused = False
         self.before_answer = lambda: None

@@ -34,7 +34,6 @@ class Deployment(contextlib.ExitStack):
     def __init__(self, servers, folder, app, client, bank):
         super().__init__()
         self.servers, self.folder, self.app, self.client, self.bank = servers, folder, app, client, bank
-        self.was_restored = False
         self.is_released = False
         """Whether all programs are those of the latest release."""
 
@@ -74,24 +73,57 @@ class Deployment(contextlib.ExitStack):
     def restore(self, dump):
         self.forwarder.kill()
         self.app.load(dump)
-        self.was_restored = True
         self.waits.skip_silence_of_forwarder()
-        answer = self.operate("outbox", "restored", "transfers")
-        if "run 'leasectl apply'" in answer.err:  # The backup is from before an upgrade.
-            self.ctl("apply", self.folder / "leasehold.ini").check(YES)
-            answer = self.operate("outbox", "restored", "transfers")
-        answer.check(YES)
-        self._start_forwarder()
+
+    def back_up_coordinator(self):
+        assert self.coordinator.stop()
+        self._copy_database(self.place.database.name, self._backup_name())
+        self.coordinator.start()
+
+    def restore_coordinator(self):
+        assert self.coordinator.stop()
+        self._copy_database(self._backup_name(), self.place.database.name)
+
+    def fail_over(self):
+        """The promoted standby lacks the commits since the backup, and the coordinator notices that by itself."""
+        self.restore_coordinator()
+        self.ctl("migrate").check(YES)
+        self.place.database.query("UPDATE lease.identity SET timeline = timeline - 1")
+        self.coordinator.start()
+        self.place.wait_idle()
+        self.waits.expire_grants()
 
     def install_anew(self):
         self._stop()
         self.close()
         self._install()
         self.waits.skip_silence_of_installation()
-        self.operate("adopt").check(YES)
-        if self.was_restored:
-            self.operate("outbox", "allow", "transfers", "--move").check(YES)
-        self._start()
+        self._start_host()
+
+    def recover(self, *options):
+        """Returns what `leasectl recover` has printed. It fails unless that is done, or says what to do."""
+        done = self.operate("recover", self.folder / "leasehold.ini", *options)
+        assert done.code == (NO if "to do: " in done.err else YES), done
+        return done.err
+
+    def start_coordinator(self):
+        self.coordinator.start()
+        self.place.wait_idle()
+        self.waits.expire_grants()
+        self.waits.skip_silence_of_forwarder()
+
+    def start_forwarder(self):
+        self.forwarder.kill()
+        self._start_forwarder()
+
+    def _backup_name(self):
+        return f"{self.place.database.name}_backup"
+
+    def _copy_database(self, source, target):
+        server = self.place.database.server
+        server.query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = %s", (source,))
+        server.query(f"DROP DATABASE IF EXISTS {target} WITH (FORCE)")
+        server.query(f"CREATE DATABASE {target} TEMPLATE {source}")
 
     def upgrade(self):
         self._stop()
@@ -102,6 +134,7 @@ class Deployment(contextlib.ExitStack):
 
     def _install(self):
         self.place = self.enter_context(contextlib.closing(Place(*self.servers, self.folder / secrets.token_hex(3))))
+        self.callback(self.place.database.server.query, f"DROP DATABASE IF EXISTS {self._backup_name()}")
         if not self.is_released:
             self.place.copy_schema()
         small_topics(self.place, 1)

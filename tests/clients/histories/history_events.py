@@ -33,7 +33,9 @@ EARNINGS = {
 }
 
 MONTH_EVENTS = ("backup", "restore", "redo", "outage", "kill", "adopt", "upgrade", "purge")
-MONTH_STEPS = (*MONTH_EVENTS, "release", "start-over", "work", "adopt-without-backup")
+LOSSES = ("restore", "jump", "adopt", "purge")
+MORE_LOSSES = ("restore-both", "restore-and-forget", "failover", "lose-both", "adopt-without-backup")
+MONTH_STEPS = (*MONTH_EVENTS, *MORE_LOSSES, "jump", "seal", "release", "start-over", "work", "pause", "resume")
 
 # Two rounds of events that lead to each state in which a transfer can rest.
 OPENINGS = {
@@ -144,13 +146,18 @@ def month_orders(length=6):
     return orders
 
 
+def loss_orders():
+    """Orders of three losses. Together they have each order of up to three."""
+    return list(itertools.product(LOSSES, repeat=3))
+
+
 def steps_around(order, random):
     """Sometimes the workers have not caught up when an event of the month comes, or a redo waits for its approval."""
     steps = ["events", "release", "backup", "events", "work", "events", "work"]
     for event in order:
         is_slow_redo = event == "redo" and random.random() < 0.3
         steps += ["start-over", "events", "work", "release"] if is_slow_redo else [event]
-        if event in ("restore", "redo") and random.random() < 0.7:
+        if event in ("restore", "restore-both", "jump", "redo") and random.random() < 0.7:
             steps.append("work")
         steps += ["events", "work"] if random.random() < 0.8 else ["events"]
     return steps

@@ -10,7 +10,6 @@ from leasectl import NO, YES, all_problems
 RUN = "settlement/pay/2026-06"
 PREFIX = f"transfers/{RUN}/"
 COMMAND_STOPS = {"a cancel", "a dismissal"}
-ADOPTED_STOP = "a stop before the adoption"
 MOVED = "may have moved paid money"
 
 
@@ -105,6 +104,14 @@ class Operator:
         if self._command(account, "transfer resolve", "--returned", "--payment", number):
             payment.is_return_known = True
 
+    def repeat_from_statement(self, account):
+        """After two losses, records what the bank's statement and the operator's own notes show."""
+        if account.by_hand or account.standing and account.bank != "lookup":
+            paid = ["--paid-elsewhere", "--amount", account.total]
+            self.deployment.operate("transfer", "resolve", PREFIX + account.key, *paid).check(YES)
+        elif account.stops:
+            self.deployment.operate("cancel", PREFIX + account.key).check(YES)
+
     # ---- the end of a month ----
 
     def follow_advice(self):
@@ -141,7 +148,7 @@ class Operator:
 
     def _requeue(self, account):
         self.deployment.operate("outbox", "withdraw", "transfers", f"{RUN}/{account.key}", "--requeue").check(YES)
-        account.stops -= {*COMMAND_STOPS, ADOPTED_STOP}
+        account.stops -= COMMAND_STOPS
 
     def _take_choice(self, account):
         problem = self.listed[account.key]

@@ -3,12 +3,13 @@
 import contextlib
 import hashlib
 import itertools
+import re
 import time
 
 from accounts import Account
 from history_events import ANSWERS, COMMANDS, COMMIT_FAULTS, EARNINGS, ERRORS, HOLDS
 from leasectl import YES
-from operators import ADOPTED_STOP, COMMAND_STOPS, RUN, Operator, in_parallel
+from operators import RUN, Operator, in_parallel
 
 ADVICE_ROUNDS_MAX = 12
 BANK_CALLS_BEFORE_A_KILL = 5
@@ -27,8 +28,8 @@ class Search:
         self.operator = Operator(deployment, self.accounts)
         self.payees = [Payee(*numbered) for numbered in enumerate(month.histories)]
         self.round_numbers = itertools.count()
-        self.left_dropped = set()
-        """A new installation has no item for a transfer that was dropped before, until a redo lists it."""
+        self.is_dump_older_than_installation = False
+        self.forgotten_dues = None
 
     def run(self):
         """Returns each history that breaks a rule, with the first rule that it breaks. The shortest comes first."""
@@ -109,28 +110,43 @@ class Search:
 
     # ---- the month's events ----
 
+    def seal(self):
+        self._store_earnings()
+        assert self.deployment.call("compute") == "FINISHED"
+
     def release(self):
         new_payees = [payee for payee in self.payees if self.accounts and not payee.accounts]
         self._store_earnings()
-        assert self.deployment.call("compute") == "FINISHED"
-        doubts = self.deployment.ctl("stuck", "--problem", "doubted", "-o", "json").json
-        if not doubts:
+        assert self.deployment.call("compute") in ("FINISHED", "ALREADY_FINISHED")
+        if not self._answer_doubts():
             self._check_total([payee.accounts["EUR"] for payee in new_payees if "EUR" in payee.accounts])
-        for doubt in doubts[:1]:
-            self.operator.follow(doubt, "--doubts").check(YES)
-        assert self.deployment.call("release") == "FINISHED"
+        if "seal" in self.month.steps and self.deployment.call("release") == "NOT_READY":
+            assert self._answer_doubts("blocked")  # The release has found the doubt of a period that was sealed before.
+        assert self.deployment.call("release") in ("FINISHED", "ALREADY_FINISHED")
         self._check_marks()
 
+    def _answer_doubts(self, problem="doubted"):
+        """Returns whether there were any. For a period that may be paid, the operator first reads the bank's statement."""
+        doubts = self.deployment.ctl("stuck", "--problem", problem, "-o", "json").json
+        if "--paid-elsewhere" in str(doubts):
+            in_parallel(self.operator.repeat_from_statement, list(self.accounts.values()))
+        for doubt in doubts[:1]:
+            self.operator.follow(doubt, "--doubts").check(YES)
+        return bool(doubts)
+
     def _store_earnings(self):
-        rows = []
+        self.earnings = []
         for payee in self.payees:
             for currency in payee.earning.keys() - payee.accounts.keys():
                 account = Account(payee.name, currency, payee.history.bank)
                 payee.accounts[currency] = self.accounts[account.key] = account
             for currency, account in payee.accounts.items():
                 account.due = payee.earning.get(currency, 0)
-                account.approved.add(account.due)
-            rows += [(payee.name, *earned) for earned in payee.earning.items()]
+            self.earnings += [(payee.name, *earned) for earned in payee.earning.items()]
+        self._write_earnings()
+
+    def _write_earnings(self):
+        rows = self.earnings
         self.deployment.app.query("DELETE FROM earning")
         if rows:
             self.deployment.app.query("INSERT INTO earning VALUES " + ", ".join(["%s"] * len(rows)), *rows)
@@ -179,44 +195,119 @@ class Search:
         for key, state in before.items():
             self.accounts[key].check(after.get(key) == state, "A purge changes nothing", f"{state} is {after.get(key)}")
 
+    def pause(self):
+        self.deployment.operate("pause", "transfers").check(YES)
+        self.deployment.bank.is_paused = True
+
+    def resume(self):
+        self.deployment.operate("resume", "transfers").check(YES)
+        self.deployment.bank.is_paused = False
+
     def backup(self):
         self.dump = self.deployment.app.dump()
         self.due_in_dump = {key: account.due for key, account in self.accounts.items()}
+        self.is_dump_older_than_installation = False
+        self._back_up_coordinator()
+
+    def _back_up_coordinator(self):
+        if {"jump", "failover", "restore-both"} & set(self.month.steps):
+            self.deployment.back_up_coordinator()
 
     def restore(self):
-        """A notice that no worker has booked is only in the application's database, so the restore may lose it."""
-        books = self._read_books()
-        self.deployment.restore(self.dump)
-        for key, account in self.accounts.items():
-            account.due = self.due_in_dump.get(key, 0)
-            if account.payments and (books.get(key) != account.total or self._is_open(key)):
-                account.payments[-1].is_return_known = False
+        self._restore_application()
+        self._recover()
 
-    def _is_open(self, key):
-        return self.states.get(key) in ("waiting", "undecided", "failed", "dropped")
+    def restore_and_forget(self):
+        """The operator enters the lost earnings only once `stuck` has reported that the period differs."""
+        self._restore_application()
+        self._recover(forgets=True)
+
+    def jump(self):
+        self.deployment.restore_coordinator()
+        self._recover()
+
+    def failover(self):
+        self.deployment.fail_over()
+
+    def restore_both(self):
+        self._restore_application()
+        self.jump()
+
+    def lose_both(self):
+        self._restore_application()
+        self._install_anew()
+        self._forget_redo()
+        self._recover(is_restored=True)
+        self._back_up_coordinator()
 
     def adopt(self):
-        """As the command advises, a backup follows."""
         self.adopt_without_backup()
         self.backup()
 
     def adopt_without_backup(self):
-        """The stop of a held transfer reaches the application's database only when its hold would be asked again."""
-        self.deployment.waits.skip_delays()
-        self.deployment.waits.until_rest()
-        states = self.operator.read_states()
-        self.left_dropped |= {key for key, state in states.items() if state == "dropped"}
-        # As the manual warns, the retry of a dropped transfer is lost until a worker has enqueued the transfer again.
-        retried = {key for key, state in states.items() if state == "waiting"}
-        self.left_dropped |= retried - {name.removeprefix(f"{RUN}/") for name in self.deployment.app.keys()}
-        released = {key for (key,) in self.deployment.app.query("SELECT payee FROM leasehold_due")}
+        self.deployment.waits.until_copied()
+        self._install_anew()
+        self._recover()
+        self._back_up_coordinator()
+
+    def _install_anew(self):
         self.deployment.install_anew()
-        for account in self.accounts.values():
-            account.stops = {ADOPTED_STOP if stop in COMMAND_STOPS else stop for stop in account.stops}
-            if states.get(account.key) == "undecided" and not account.was_requested:
-                account.stops.discard(ADOPTED_STOP)  # Its attempt may have left no trace, as the manual warns.
-            if account.key not in released:
-                account.stops.discard(ADOPTED_STOP)  # A restore has undone its release, of which the manual warns too.
+        self.is_dump_older_than_installation = True
+
+    def _restore_application(self):
+        """A notice that no worker has booked is only in the application's database, so the restore may lose it."""
+        books = self._read_books()
+        self.deployment.restore(self.dump)
+        for key, account in self.accounts.items():
+            if account.payments and (books.get(key) != account.total or self._is_open(key)):
+                account.payments[-1].is_return_known = False
+        if self.is_dump_older_than_installation:
+            self._forget_redo()
+
+    def _forget_redo(self):
+        """After two losses, no copy has a redo that came between them."""
+        self.forgotten_dues = self.due_in_dump
+
+    def _is_open(self, key):
+        return self.states.get(key) in ("waiting", "undecided", "failed", "dropped")
+
+    def _recover(self, is_restored=False, forgets=False):
+        """Does what `recover` says, until it is done or waits for the workers."""
+        options, said = [], ""
+        for _ in range(ADVICE_ROUNDS_MAX):
+            said += (answer := self.deployment.recover(*options))
+            if "start the coordinators" in answer:
+                self.deployment.start_coordinator()
+            elif question := re.search(r"add (--backup-from \S+)\. If", answer):
+                options = question[1].split() if is_restored else ["--intact"]
+            elif "enter the lost writes" in answer:
+                self.deployment.start_forwarder()
+                if "the backup lacks" in answer and not forgets:
+                    self._write_earnings()
+            elif "let the job compute" in answer:
+                assert self.deployment.call("compute") == "FINISHED"
+            elif "answer its doubt" in answer:
+                assert forgets, answer
+                self._answer_other_amounts()
+            elif "let its release run" in answer:
+                self._answer_doubts()
+                assert self.deployment.call("release") == "FINISHED"
+            else:
+                break
+        else:
+            raise AssertionError(said)
+        if self.forgotten_dues is not None and "the backup lacks" not in said:
+            for key, account in self.accounts.items():
+                account.due = self.forgotten_dues.get(key, 0)
+        self.forgotten_dues = None
+
+    def _answer_other_amounts(self):
+        assert self.deployment.call("release") == "NOT_READY"
+        self.work()
+        self._write_earnings()
+        doubts = self.deployment.ctl("stuck", "--problem", "doubted", "-o", "json").json
+        (doubt,) = [one for one in doubts if one["code"] == "restore_differs"]
+        self.operator.follow(doubt, "start-over").check(YES)
 
     def upgrade(self):
         self.operator.look()
@@ -239,7 +330,7 @@ class Search:
     def _check_marks(self):
         """`record` marks the payout too. A redo discards the marks, and `stuck` must say so."""
         books = self._read_books()
-        if not books or "restore" in self.month.steps:
+        if not books or any(step.startswith(("restore", "lose")) for step in self.month.steps):
             return  # A restore can lose the note of the marks.
         is_listed = "paid_marks_lost" in self.deployment.ctl("stuck", "-o", "json").out
         for key in books:
@@ -267,6 +358,8 @@ class Search:
             in_parallel(self.operator.retry, unpaid)
             if not (self.operator.follow_advice() or unpaid or "waiting" in self.states.values()):
                 break
+        said = self.deployment.recover()
+        assert "done: " in said, said
         is_reported = self.operator.is_asked_to_book() or "upgrade" in self.month.steps
         booked, (paid, uncertain) = self.operator.book_differences(), self.operator.read_payments()
         for key, account in self.accounts.items():
@@ -274,7 +367,6 @@ class Search:
             account.check(is_reported or not booked[key], "Advice ends", "its difference was not reported")
             finding = f"the books have paid {paid[key]}, and the payee holds {account.total}"
             account.check(paid[key] == max(account.total, 0) or key in uncertain, "The books agree", finding)
-            is_left_stopped = state is None and key in self.left_dropped
             finding = f"{account.due} is due, {account.total} paid, {account.correction} booked, and it is {state}"
             has_ended = account.total + account.correction == account.due and state in ("sent", "dropped", None)
-            account.check(has_ended or is_left_stopped, "Advice ends", finding)
+            account.check(has_ended, "Advice ends", finding)

@@ -26,6 +26,12 @@ SAMPLES = [
     ("repeated-and-adopted", "python on postgresql", 0),
     ("upgraded-and-restored", "python on mysql", 0),
     ("purged-and-restored", "java on postgresql", 0),
+    ("both-restored", "python on postgresql", 0),
+    ("jumped", "python on mariadb", 5),
+    ("redo-forgotten", "java on postgresql", 0),
+    ("paused", "python on postgresql", 0),
+    ("both-lost", "python on postgresql", 0),
+    ("both-lost-when-sealed", "java on mariadb", 0),
 ]
 
 
@@ -83,3 +89,15 @@ def test_each_pair_of_a_payees_events(check, seeded, number):
 def test_each_pair_of_the_months_events(check, seeded, order):
     stack = STACKS[history_events.month_orders().index(order) % len(STACKS)]
     check(history_events.random_month(history_events.steps_around(order, seeded), seeded, 80), stack)
+
+
+@pytest.mark.parametrize("order", history_events.loss_orders(), ids="-".join)
+def test_each_order_of_three_losses(check, seeded, order):
+    stack = STACKS[history_events.loss_orders().index(order) % len(STACKS)]
+    check(history_events.random_month(history_events.steps_around(order, seeded), seeded, 40), stack)
+
+
+@pytest.mark.parametrize("loss", history_events.MORE_LOSSES)
+def test_another_loss_after_a_redo(check, seeded, loss):
+    stack = STACKS[history_events.MORE_LOSSES.index(loss) % len(STACKS)]
+    check(history_events.random_month(history_events.steps_around(["redo", loss], seeded), seeded, 60), stack)

@@ -3,6 +3,8 @@
 Only this file touches Leasehold's tables, and it changes only times. The tests in ../money wait for the real delays.
 """
 
+import time
+
 from waiting import eventually
 
 POSTPONE = """
@@ -28,6 +30,9 @@ class Waits:
 
     def until_rest(self, has_workers=lambda: False):
         """Until the forwarder has nothing to pass on, and the workers have nothing to do."""
+        if self.coordinator.query("SELECT 1 FROM lease.kind WHERE kind = 'transfers' AND is_paused"):
+            time.sleep(1)  # Nothing may happen, so there is nothing to wait for.
+            return
         eventually(lambda: self._is_at_rest(has_workers()), 180, "the transfers rest", every=0.15)
 
     def until_forwarded(self):
@@ -35,6 +40,13 @@ class Waits:
         since = self.coordinator.value("SELECT extract(epoch FROM now()) * 1000000")
         heard = "SELECT 1 FROM lease.outbox_source WHERE is_allowed AND mark > %s"
         eventually(lambda: self.coordinator.query(heard, [since]), 90, "the forwarder is heard", every=0.1)
+
+    def until_copied(self):
+        """Until the forwarder has copied the operators' decisions, which takes a fraction of a second."""
+        table = "leasehold_decision" if self.app.is_mysql else "lease_outbox.decision"
+        newest = "SELECT coalesce(extract(epoch FROM max(at)) * 1000000, 0) FROM lease.operator_decision"
+        copied = f"SELECT 1 FROM {table} WHERE decided_at >= {int(self.coordinator.value(newest))} LIMIT 1"
+        eventually(lambda: self._query(copied), 30, "the decisions are copied", every=0.1)
 
     def skip_delays(self):
         """Ends those of the transfers that are put off or held."""
@@ -86,8 +98,8 @@ class Waits:
     def _rows(self, condition):
         return {name for (name,) in self._query(f"SELECT name FROM {self.app.table} WHERE {condition}")}
 
-    def _set_due(self, names, time, condition="serial IS NULL"):
+    def _set_due(self, names, due_at, condition="serial IS NULL"):
         """It locks one row at a time, so that it takes no part in a deadlock."""
-        update = f"UPDATE {self.app.table} SET due_at = {time} WHERE kind = 'transfers' AND name = %s AND {condition}"
+        update = f"UPDATE {self.app.table} SET due_at = {due_at} WHERE kind = 'transfers' AND name = %s AND {condition}"
         for name in names:
             self._query(update, name)

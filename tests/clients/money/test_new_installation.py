@@ -60,8 +60,19 @@ class Installation:
         """With the command that `stuck` gives."""
         problem = eventually(lambda: self.problems("not_adopted"), 60, "it is named")[0]
         names = {"NAME": "ann", "TEXT": "installed anew"}
-        self.ctl(*(names.get(word, word) for word in shlex.split(problem["choices"][0]["command"])[1:])).check(YES)
+        words = [names.get(word, word) for word in shlex.split(problem["choices"][0]["command"])[1:]]
+        assert "add --intact" in self.ctl(*words).check(NO).err
+        self.recover()
+
+    def recover(self):
+        for code in (NO, YES):
+            self.ctl("recover", self.file, "--intact", *WHO).check(code)
         assert self.problems("not_adopted") == []
+
+    def await_copy(self, decision):
+        table = "leasehold_decision" if self.app.is_mysql else "lease_outbox.decision"
+        copied = f"SELECT 1 FROM {table} WHERE decision = %s"
+        eventually(lambda: self.app.query(copied, decision), 60, "the forwarder copies the decision")
 
     def audit(self):
         self.place.wait_idle()
@@ -101,7 +112,7 @@ def settle(installation, period):
         return client.settle("statements", period, pay, **options).name
 
 
-def test_guarded_job__is_named_and_goes_on_after_one_command(old, install):
+def test_guarded_job__is_named_and_goes_on_after_its_recovery(old, install):
     assert settle(old, "may") == "FINISHED"
     old.ending.close()
     new = install().serve(old.app, NO)
@@ -182,24 +193,25 @@ def test_transfers__are_held_until_adopted_and_nobody_is_paid_again(old, install
 
 
 @pytest.mark.parametrize("client", ["driver", "java"])
-def test_period_paid_by_batch_file__is_closed_again_and_not_sent(old, install, bank, client):
+def test_period_paid_by_batch_file__stays_closed(old, install, bank, client):
     job, period = f"royalties-{secrets.token_hex(3)}", "settlement/send/2026-06"
     payer = old.payer(client, bank)
     assert payer.compute(job, "2026-06", {"seal": ["payee", "amount"]}) == "finished"
     assert payer.release("send", "2026-06", job, "transfers", "another seal") == "not_ready"
     eventually(lambda: old.ctl("close", period, "--before-paying", *WHO).code == YES, 60, "the release has reported")
+    old.forward()
+    old.await_copy("paid_elsewhere")
     old.ending.close()
 
     new = install().serve(old.app, NO)
-    new.ctl("close", period, "--paid-elsewhere", *WHO).check(YES)
-    new.ctl("adopt", *WHO).check(YES)
+    new.recover()
     assert new.payer(client, bank).release("send", "2026-06", job, "transfers", "*") == "stopped"
     assert old.app.keys() == []
     new.audit()
 
 
-@pytest.mark.parametrize("way", ["retry", "by hand"])
-def test_lost_retry__leaves_a_transfer_that_is_shown_as_unpaid_and_can_be_paid(old, install, bank, way):
+@pytest.mark.parametrize("way", ["earlier retry", "retry", "by hand", "retry after 0.9.0"])
+def test_dismissed_transfer__is_shown_as_unpaid_and_is_paid_by_one_command(old, install, bank, way):
     job = f"royalties-{secrets.token_hex(3)}"
     transfer = f"transfers/settlement/{job}/2026-06/closed"
     bank.fate = lambda reference: "refused" if reference.endswith("closed") else "ok"
@@ -212,23 +224,27 @@ def test_lost_retry__leaves_a_transfer_that_is_shown_as_unpaid_and_can_be_paid(o
     old.ctl("dismiss", transfer, *WHO).check(YES)
     eventually(lambda: not old.app.keys(), 60, "the stopped transfer leaves the outbox")
     payer.stop()
-    old.ctl("retry", transfer, *WHO).check(YES)
+    old.await_copy("stopped")
+    if way == "earlier retry":
+        old.ctl("retry", transfer, *WHO).check(YES)
+        old.await_copy("retried")
     old.ending.close()
+    if way == "retry after 0.9.0":
+        old.app.query(f"DELETE FROM {'leasehold_decision' if old.app.is_mysql else 'lease_outbox.decision'}")
 
     new = install().serve(old.app, NO)
-    new.ctl("adopt", *WHO).check(YES)
-    new.payer("driver", bank).work("transfers", "no")
-    new.forward()
+    new.recover()
     (unpaid,) = new.ctl("transfer", "ls", "settlement/send/2026-06", "--state", "unpaid", "-o", "json").check(YES).json
     assert unpaid["id"] == transfer
     bank.fate = lambda _reference: "ok"
-    by_hand = ("transfer", "resolve", transfer, "--paid-elsewhere")
-    if way == "retry":
-        assert "repeat this command" in new.ctl("retry", transfer, *WHO).check(NO).err
-        eventually(lambda: new.problems("transfer_refused"), 60, "it is reported, and not sent")
-    new.ctl(*(("retry", transfer) if way == "retry" else by_hand), *WHO).check(YES)
+    if way == "by hand":
+        new.ctl("transfer", "resolve", transfer, "--paid-elsewhere", *WHO).check(YES)
+    elif way != "earlier retry":
+        new.ctl("retry", transfer, *WHO).check(YES)
+    new.payer("driver", bank).work("transfers", "no")
+    new.forward()
     eventually(lambda: not old.app.query("SELECT 1 FROM leasehold_transfer WHERE state <> 'sent'"), 60, "it is booked")
-    assert ("closed" in bank.received(f"settlement/{job}/2026-06/")) == (way == "retry")
+    assert ("closed" in bank.received(f"settlement/{job}/2026-06/")) == (way != "by hand")
     new.audit()
 
 

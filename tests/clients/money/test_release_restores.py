@@ -1,10 +1,12 @@
 """A release and its transfers after a restore of the application's database, and in a copy of it."""
 
+import shlex
 import subprocess
 from datetime import UTC, datetime
 
 import pytest
 
+from leasectl import NO, YES
 from outboxes import SERVERS, app_on
 from payers import application, payer_of
 from shops import mysql_shop, postgresql_shop
@@ -35,7 +37,9 @@ def await_coordinators_hold(month):
 def follow_restore_advice(month):
     """`stuck` reads both databases in turn, so it lists the outbox twice if a forwarder reports it in between."""
     (problem,) = eventually(lambda: len(found := month.problems("outbox_held")) == 1 and found, 45, every=0.5)
-    month.follow(problem, "restored")
+    (command,) = (one["command"] for one in problem["choices"] if "recover" in one["command"])
+    assert "enter the lost writes" in month.ctl(*shlex.split(command)[1:]).check(NO).err
+    assert f"step: resume {month.kind}" in month.ctl("recover", *WHO).err
 
 
 @pytest.mark.default_for("postgresql-django-released-no")
@@ -63,11 +67,12 @@ def test_restore__pays_nobody_again_although_the_bank_has_forgotten_its_keys(mon
     month.payer.work(month.kind, lookup)
     if lookup == "no":
         month.await_counts(undecided=3)
-        for problem in month.problems("transfer_undecided"):
-            month.follow(problem, "--sent")
+        assert "3 transfers were sent after the backup" in month.ctl("recover", *WHO).check(NO).err
+        month.ctl("recover", "--confirm-sent", *WHO).check(NO)
     eventually(lambda: len(month.app.query("SELECT * FROM booked")) == 3, 60, every=0.2)
     month.await_counts(sent=3)
     assert month.received() == {payee: [amount] for payee, amount in PAYEES.items()}
+    month.ctl("recover", "--plan").check(YES)
 
 
 def test_copy__releases_nothing_and_sends_nothing(month, request, tmp_path):
@@ -136,8 +141,10 @@ def test_interrupted_reconciliation__is_completed_by_its_repetition(month):
     blocker.commit()
     (pause,) = month.problems("paused")
     assert "resume" not in str(pause["choices"])
-    month.follow(pause, "restored")
-    assert not is_paused()
+    (choice,) = pause["choices"]
+    for expected in (True, False):
+        month.ctl(*shlex.split(choice["command"])[1:]).check(NO)
+        assert is_paused() == expected
     month.app.forwarder(month.place)
     month.payer.work(month.kind, "yes")
     eventually(lambda: month.app.query("SELECT state FROM leasehold_transfer") == [("sent",)] * 3, 60)

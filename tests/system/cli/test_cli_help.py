@@ -16,7 +16,7 @@ COMMANDS = [
     "outbox install", "outbox forward", "outbox withdraw", "outbox restored", "outbox allow", "outbox fate",
     "transfer count", "transfer ls", "transfer resolve",
     "migrate", "topics", "apply", "kind add", "kind ls", "kind set", "config show", "completion",
-    "accept", "restore", "jump", "adopt",
+    "recover", "accept", "restore", "jump", "adopt",
 ]
 NOWHERE = {"LEASE_DATABASE": "host=127.0.0.1 port=1 user=nobody connect_timeout=2", "LEASE_BROKERS": "127.0.0.1:1"}
 

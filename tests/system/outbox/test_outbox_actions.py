@@ -115,7 +115,7 @@ def test_a_restore__is_held_until_it_is_settled(place, app, kind, client):
     assert forwarder.stop()
     app.load(dump)
     app.forwarder(place)
-    assert "outbox restored" in eventually(lambda: held(place, kind), 60)[0]
+    assert "leasectl recover" in eventually(lambda: held(place, kind), 60)[0]
 
     fates = {
         "sent 계약서": "again",

@@ -63,7 +63,7 @@ this: BEGIN
   INSERT IGNORE INTO leasehold_job (run, part, fence, commits, state)
   SELECT run, 'removed', 0, 0, 'done' FROM leasehold_job WHERE state = 'calendar';
 
-  DROP TABLE IF EXISTS leasehold_outbox, leasehold_fate, leasehold_forwarder, leasehold_source;
+  DROP TABLE IF EXISTS leasehold_outbox, leasehold_fate, leasehold_forwarder, leasehold_source, leasehold_decision;
   SELECT COUNT(*) > 0 INTO v_has_keys FROM leasehold_effect WHERE resource <> '';
   IF @leasehold_drops_records THEN
     DROP TABLE IF EXISTS leasehold_job, leasehold_due, leasehold_transfer, leasehold_return, leasehold_returned, leasehold_effect;

@@ -1,9 +1,8 @@
 SELECT k.kind AS subject, t.at AS since,
        concat('no leases are granted', '; paused by ' || (t.operator ->> 'actor'), ': ' || (t.operator ->> 'reason')) AS cause,
-       CASE k.pause_cause WHEN 'restore' THEN 'leasectl outbox restored --help' ELSE 'leasectl resume ' || k.kind END AS command,
+       CASE k.pause_cause WHEN 'restore' THEN 'leasectl recover --plan' ELSE 'leasectl resume ' || k.kind END AS command,
        CASE WHEN k.pause_cause = 'restore' THEN
-              lease.choice('if the command that has paused it no longer runs, to complete it, with the same options',
-                           format('leasectl outbox restored %s --actor NAME --reason TEXT', k.kind))
+              lease.choice('to go on with the recovery that has paused it', 'leasectl recover --actor NAME --reason TEXT')
             WHEN EXISTS (SELECT FROM lease.releases AS r WHERE r.sends = k.kind) THEN
               lease.choice('to send the transfers that wait', format('leasectl resume %s --actor NAME --reason TEXT', k.kind))
             WHEN has_outbox THEN

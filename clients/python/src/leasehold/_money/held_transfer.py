@@ -154,7 +154,8 @@ class HeldTransfer:
         outbox.current().store(driver, item.kind, [item.name], encode(payload).decode(), delay_s)
 
     def as_argument(self, row: TransferRow) -> Transfer:
-        return argument_of(self._item.name, row, self._account, self.facts.coordinator.sendable_since)
+        times = filter(None, [self.facts.coordinator.sendable_since, self.release_note.sendable_since])
+        return argument_of(self._item.name, row, self._account, min(times, default=None))
 
     def _require_usable(self, transfers: TransferTables, stored: StoredTransfer, options: SenderOptions) -> None:
         row = stored.row or TransferRow()

@@ -10,7 +10,7 @@ from .._job.sealing.seal_faults import fault_of_payment
 from .._job.sealing.sealed_rows import SealedRows
 from .._job.store.plan import Plan
 from .._reason import Reason
-from . import built_on, names, paid_before
+from . import built_on, names, paid_before, restore_doubts
 from .preview import NO_CURRENCY, ZERO, Payment, ReleasePreview, TransferBalance, preview_of, totals_of
 from .released import ReleasedPeriod
 
@@ -18,7 +18,7 @@ NAMED_MAX = 2  # A doubt must fit into a report. The sealed list has all payees.
 
 
 def find(driver: Any, run: str, plan: Plan) -> list[Reason]:
-    """Returns the doubts about the plan's seal. There are none unless it is redone, or its job is new."""
+    """Returns the doubts about the plan's seal. There are none unless it is redone or restored, or its job is new."""
     if plan.seal_fault:
         return []
     doubts = _compare_payments(driver, run, plan)
@@ -26,7 +26,7 @@ def find(driver: Any, run: str, plan: Plan) -> list[Reason]:
         doubts.append(messages.REDO_PAYS_CORRECTED.reason())
     if repetition := paid_before.find(driver, run, plan):
         doubts.append(repetition)
-    return doubts
+    return doubts + restore_doubts.find(driver, run, plan)
 
 
 def _reverses_corrections(driver: Any, run: str, plan: Plan) -> bool:

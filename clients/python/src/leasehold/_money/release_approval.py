@@ -94,7 +94,7 @@ class ReleaseApproval:
         with transactions.on_driver() as driver:
             new_doubts = [doubt for doubt in redo_doubts.find(driver, run, plan) if doubt.code not in known_codes]
         for doubt in new_doubts:
-            reason = messages.REDO_IN_DOUBT.reason(doubt)
+            reason = doubt if doubt.code == messages.MAY_BE_PAID.code else messages.REDO_IN_DOUBT.reason(doubt)
             if not _are_doubts_dismissed(self.report_on(period, {"code": "blocked", "reason": reason_of(reason)})):
                 return messages.RELEASE_IN_DOUBT.reason(run).with_suffix(f"; {reason.text}")
             self.report_on(period, {})  # A report without a code takes the last one back.

@@ -13,7 +13,7 @@ from .._job.sealing.sealed_rows import SealedRows
 from .._job.store import release_note
 from .._job.store.plan import Plan
 from .._job.store.release_note import ReleaseNote
-from . import differences, names
+from . import differences, names, restore_doubts
 from .due_amounts import DueAmounts
 
 
@@ -85,6 +85,8 @@ class SealedCopy:
             note = note._replace(payee=last.payee)
         if last.marked:
             note = note._replace(marked=last.marked, marked_since=last.marked_since)
+        if gap := restore_doubts.read_gap(self._driver, self.plan):
+            note = note._replace(sendable_since=gap["since"])
         release_note.write(self._driver, self.run, note, is_new=not last.exists)
 
 

@@ -24,6 +24,8 @@ class ReleaseNote(NamedTuple):
     """The output tables that a Sender's `record` changes. None until a Sender has looked."""
     marked_since: int | None = None
     """The plan's first fence when `record` changed those tables."""
+    sendable_since: int | None = None
+    """Since when a release that a restore has lost may have paid the period, in seconds since 1970."""
 
     @classmethod
     def parse(cls, text: str | None) -> "ReleaseNote":

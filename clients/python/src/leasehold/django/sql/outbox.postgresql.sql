@@ -574,6 +574,16 @@ CREATE TABLE IF NOT EXISTS lease_outbox.source (
   origin text               -- the place where that was; for the kind '', where the outbox was installed
 );
 
+-- The forwarder's copy of what operators have decided, for a new installation. The kind '' says that the copy is complete.
+CREATE TABLE IF NOT EXISTS lease_outbox.decision (
+  kind          text COLLATE "C",
+  name          text COLLATE "C",   -- a transfer or a period; '' for the kind's pause
+  decided_at    bigint NOT NULL,    -- in microseconds
+  decision      text NOT NULL,
+  retried_after bigint,
+  PRIMARY KEY (kind, name)
+);
+
 -- The wait is bounded, because the application's new transactions queue behind it.
 DO $$
 DECLARE v_timeout constant text := current_setting('lock_timeout');
@@ -950,6 +960,15 @@ BEGIN
 END
 $$;
 
+-- Stores the `decisions` of the coordinator's answer, unless newer ones are here. Locks: their rows, in order.
+CREATE OR REPLACE FUNCTION lease_outbox.keep_decisions(p_answer json) RETURNS void
+LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+  INSERT INTO lease_outbox.decision AS d
+  SELECT * FROM json_to_recordset(p_answer -> 'decisions') r (kind text, name text, at bigint, decision text, retried_after bigint) ORDER BY 1, 2
+  ON CONFLICT (kind, name) DO UPDATE SET decided_at = EXCLUDED.decided_at, decision = EXCLUDED.decision, retried_after = EXCLUDED.retried_after
+   WHERE d.decided_at < EXCLUDED.decided_at
+$$;
+
 -- The kinds that have been forwarded from here.
 CREATE OR REPLACE FUNCTION lease_outbox.forwarded() RETURNS SETOF text
 LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$ SELECT s.kind FROM lease_outbox.source s WHERE s.kind <> '' $$;
@@ -1028,5 +1047,5 @@ BEGIN
                  'lease_outbox.remember TO %I', v_user);
   EXECUTE format('GRANT EXECUTE ON FUNCTION lease_outbox.due, lease_outbox.take, lease_outbox.settle, lease_outbox.report, '
                  'lease_outbox.resolve, lease_outbox.identify, lease_outbox.forwarded, lease_outbox.shift, '
-                 'lease_outbox.rerun, lease_outbox.raise_mark, lease_outbox.adopt TO %I', v_keeper);
+                 'lease_outbox.rerun, lease_outbox.raise_mark, lease_outbox.adopt, lease_outbox.keep_decisions TO %I', v_keeper);
 END $$;

@@ -65,6 +65,8 @@ class ContradictionsTest {
                     case "earn" -> payroll.query("UPDATE earning SET amount = amount + 10");
                     case "lose" -> payroll.query("DELETE FROM payout WHERE period = ?", JUNE);
                     case "redo", "rerate" -> redo(event.equals("redo"));
+                    case "restored" -> restore();
+                    case "gap" -> note("~lost", "{\"since\": 1780000000, \"until\": \"2026-07-15T00:00:00Z\"}");
                     case "deploy" -> deploy();
                     case "v1", "v3" -> version = Integer.parseInt(event.substring(1));
                     case "renamed" -> name = "payouts";
@@ -89,6 +91,16 @@ class ContradictionsTest {
             }
             options.remove("keeps");
             payroll.startOver();
+        }
+
+        private void note(String run, String text) {
+            payroll.query(INSERT + "VALUES (?, 'lost', 0, 0, 'done', ?, NULL, NULL)", run, text);
+        }
+
+        private void restore() {
+            String seal = payroll.client.job(name, JUNE).result().orElseThrow().seal();
+            note(KIND + "/~lost/" + Payroll.NAME, "{\"seal\": \"" + seal + "\", \"former\": \"it had another seal\"}");
+            redo(false);
         }
 
         private JobCall job() {

@@ -39,6 +39,7 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
             doubts.add(Messages.REDO_PAYS_CORRECTED.reason());
         }
         Stream.ofNullable(new PaidBefore(connection, period, plan, tables).find()).forEach(doubts::add);
+        doubts.addAll(new RestoreDoubts(connection, period, plan).find(tables));
         return doubts;
     }
 

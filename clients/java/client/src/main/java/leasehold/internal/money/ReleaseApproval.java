@@ -98,7 +98,8 @@ public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporte
         List<Reason> newDoubts = doubts.stream().filter(doubt -> !knownCodes.contains(doubt.code())).toList();
         String period = sealedPeriod.periodName();
         for (Reason doubt : newDoubts) {
-            Reason reason = Messages.REDO_IN_DOUBT.reason(doubt);
+            boolean isAboutRedo = !Messages.MAY_BE_PAID.code().equals(doubt.code());
+            Reason reason = isAboutRedo ? Messages.REDO_IN_DOUBT.reason(doubt) : doubt;
             if (!areDoubtsDismissed(reporter.report(period, Reporter.Code.BLOCKED, reason.toString()))) {
                 return Messages.RELEASE_IN_DOUBT.reason(sealedPeriod.run()).append("; " + reason.text()).toString();
             }

@@ -122,6 +122,10 @@ record SealedCopy(Connection connection, TransferTables tables, JobStore sealedP
         boolean mayHavePaid = isRedone && tables.mayHavePaid(connection, run());
         String payeeColumn = mayHavePaid ? earlier.payeeColumn() : plan.payeeColumn();
         ReleaseNote note = earlier.forNextRelease(payeeColumn, isRedone, currencies);
+        RestoreDoubts.Gap gap = new RestoreDoubts(connection, sealedPeriod, plan).readGap();
+        if (gap != null) {
+            note = note.withSendableSince(gap.since());
+        }
         if (row != null) {
             store.table().delete(connection, store.run(), JobStore.PERIOD);
         }

@@ -370,7 +370,7 @@ public final class TransferAttempt {
 
     private Instant earliestSend() {
         long keyedAt = Objects.requireNonNullElse(step.row().keyedAt(), decision.bank().now());
-        long sendableSince = decision.facts().coordinator().sendableSince();
+        long sendableSince = Math.min(decision.facts().coordinator().sendableSince(), releaseNote.sendableSince());
         return Instant.ofEpochSecond(Math.min(keyedAt, sendableSince) - CLOCK_MARGIN_S);
     }
 

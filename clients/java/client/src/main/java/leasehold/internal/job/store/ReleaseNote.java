@@ -54,6 +54,15 @@ public final class ReleaseNote {
         return json.path("marked_since").asLong();
     }
 
+    /** Returns since when a release that a restore has lost may have paid the period, or else the highest number. */
+    public long sendableSince() {
+        return json.path("sendable_since").asLong(Long.MAX_VALUE);
+    }
+
+    public ReleaseNote withSendableSince(long epochSecond) {
+        return new ReleaseNote(json.deepCopy().put("sendable_since", epochSecond));
+    }
+
     public ReleaseNote withMarks(List<String> tables, long firstFence) {
         ObjectNode next = json.deepCopy().put("marked_since", firstFence);
         tables.forEach(next.putArray("marked")::add);

@@ -1,0 +1,132 @@
+/* The last stage of `leasectl recover`: the periods and transfers that follow from a repair. */
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/recover/periods.h"
+#include "coordinator/cli/recover/recover.h"
+#include "coordinator/cli/recover/unbooked.h"
+#include "coordinator/report/text.h"
+
+#include <string.h>
+
+static bool compare(struct recover *recover, const char *run, struct db_result **ret_rows) {
+    struct period_records records = {0};
+    struct buf kinds = BUF_INIT;
+    buf_append_byte(&kinds, '[');
+    for (size_t i = 0; i < recover->file.count; i++)
+        if (recover->file.sections[i].type == SETUP_TRANSFERS)
+            buf_appendf(&kinds, "%s\"%s\"", kinds.size > 1 ? "," : "", recover->file.sections[i].name);
+    buf_append_byte(&kinds, ']');
+    bool is_ok = period_records_read(recover->db, run, &records, &recover->error) &&
+                 periods_compare(recover->coordinator, &records, buf_text(&kinds), run, ret_rows, &recover->error);
+    buf_release(&kinds);
+    period_records_release(&records);
+    return is_ok;
+}
+
+/* Without an outbox, nothing tells a restored database from a copy. Without a seal, the job's own code may have paid. */
+static bool is_safe_to_repeat(const struct recover *recover, const struct db_result *rows, size_t row) {
+    return period_has(rows, row, PERIOD_IS_SEALED, "1") && setup_file_find(&recover->file, SETUP_TRANSFERS) != NULL;
+}
+
+static void ask_to_start_over(struct recover *recover, const char *run) {
+    struct buf word = BUF_INIT;
+    text_append_shell_word(&word, run);
+    recover_ask(recover,
+                "the database lacks the result of %s. If its job does nothing outside that database, run 'leasectl "
+                "start-over %s --discard --actor NAME --reason TEXT'",
+                run, buf_text(&word));
+    buf_release(&word);
+}
+
+/* The period is compared once more, because it may have finished between the readings of the two databases. Its seal
+ * says more than a comparison of its rates would. */
+static enum cli_exit start_over(struct recover *recover, const char *run) {
+    struct db_result *row = NULL;
+    if (!compare(recover, run, &row))
+        return recover_fail(recover);
+    if (period_has(row, 0, PERIOD_VERDICT, "lost") && recover_step(recover, "start %s over", run)) {
+        struct call call = {.command = &command_start_over, .is_quiet = true};
+        call_add_option(&call, "discard", NULL);
+        if (period_has(row, 0, PERIOD_IS_FINISHED, "1"))
+            call_add_option(&call, "new-rates", NULL);
+        call_add_option(&call, "despite", db_text(row, 0, PERIOD_RELEASES, NULL));
+        recover_sign(recover, &call);
+        if (recover_try(recover, &call, run) != CLI_YES)
+            recover_ask(recover, "run 'leasectl start-over' yourself: %s", buf_text(&call.failure));
+        call_release(&call);
+    }
+    db_result_free(row);
+    return CLI_YES;
+}
+
+static enum cli_exit start_lost_periods_over(struct recover *recover) {
+    struct db_result *rows = NULL;
+    enum cli_exit code = compare(recover, NULL, &rows) ? CLI_YES : recover_fail(recover);
+    for (size_t i = 0; code == CLI_YES && i < db_rows(rows); i++) {
+        const char *run = db_text(rows, i, PERIOD_RUN, NULL);
+        if (!period_has(rows, i, PERIOD_VERDICT, "lost"))
+            continue;
+        if (recover->has_repaired && period_has(rows, i, PERIOD_SEAL, ""))
+            cli_note(recover->cli, "the backup lacks %s", run);
+        else if (recover->has_repaired)
+            cli_note(recover->cli, "the backup lacks the last result of %s: %s", run,
+                     db_text(rows, i, PERIOD_FORMER, NULL));
+        else if (is_safe_to_repeat(recover, rows, i))
+            code = start_over(recover, run);
+        else
+            ask_to_start_over(recover, run);
+    }
+    db_result_free(rows);
+    return code;
+}
+
+static enum cli_exit report_periods(struct recover *recover) {
+    struct db_result *rows = NULL;
+    if (!compare(recover, NULL, &rows))
+        return recover_fail(recover);
+    for (size_t i = 0; i < db_rows(rows); i++) {
+        const char *run = db_text(rows, i, PERIOD_RUN, NULL);
+        if (period_has(rows, i, PERIOD_VERDICT, "unfinished"))
+            recover_ask(recover, "let the job compute %s again", run);
+        else if (period_has(rows, i, PERIOD_VERDICT, "doubted"))
+            recover_ask(recover, "%s has other amounts than before the restore: answer its doubt in 'leasectl stuck'",
+                        run);
+        else if (period_has(rows, i, PERIOD_VERDICT, "unreleased"))
+            recover_ask(recover,
+                        "have %s approved again if need be, and let its release run. It pays nobody twice. If it "
+                        "waits, 'leasectl stuck' says why",
+                        run);
+    }
+    db_result_free(rows);
+    return CLI_YES;
+}
+
+/* A lost period sends nothing until it has its seal again, so the other transfers need not wait for it. */
+static enum cli_exit resume(struct recover *recover, const char *kind) {
+    enum { IS_PAUSED_FOR_RECOVERY, IS_PAUSED };
+    struct db_result *row = NULL;
+    if (!recover_query(recover, "recover/kind", (const char *const[]){kind, NULL}, &row))
+        return recover_fail(recover);
+    bool is_ours = db_rows(row) > 0 && *db_text(row, 0, IS_PAUSED_FOR_RECOVERY, NULL) == '1';
+    if (!is_ours && db_rows(row) > 0 && *db_text(row, 0, IS_PAUSED, NULL) == '1')
+        cli_note(recover->cli, "an operator has paused %s, and it stays so until 'leasectl resume %s'", kind, kind);
+    db_result_free(row);
+    if (!is_ours || !recover_step(recover, "resume %s", kind))
+        return CLI_YES;
+    struct call call = {.command = &command_resume, .is_quiet = true};
+    recover_sign(recover, &call);
+    return recover_call(recover, &call, kind);
+}
+
+enum cli_exit recover_payments(struct recover *recover) {
+    enum cli_exit code = start_lost_periods_over(recover);
+    if (recover->has_repaired)
+        return code;
+    for (size_t i = 0; code == CLI_YES && i < recover->file.count; i++) {
+        const struct setup_section *queue = &recover->file.sections[i];
+        if (setup_section_is_queue(queue))
+            code = resume(recover, queue->name);
+        if (code == CLI_YES && queue->type == SETUP_TRANSFERS && !unbooked_report(recover, queue->name))
+            code = recover_fail(recover);
+    }
+    return code == CLI_YES ? report_periods(recover) : code;
+}
