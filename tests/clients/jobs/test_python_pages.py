@@ -216,7 +216,7 @@ def test_ledger__ends_exact_after_a_start_over_a_correction_and_a_replay(place, 
         fence = place.database.value("SELECT fence FROM lease.leases WHERE lease = %s", [f"{job}/6"])
         place.ctl("resolve", f"settlement/{job}/6", "--done", "--fence", str(fence), *WHO)
         place.ctl("close", f"settlement/{job}/4", "--abandoned", *WHO)
-        place.ctl("start-over", f"settlement/{job}/5", "--discard", *WHO, *where)
+        place.ctl("start-over", f"settlement/{job}/5", "--discard", "--new-rates", *WHO, *where)
         consume("first", states := {"4": "abandoned", "5": "starting_over", "6": "needs a person"})
         shop.query("UPDATE contract SET rate = 55")
         settle("5")
