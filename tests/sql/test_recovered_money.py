@@ -71,7 +71,10 @@ def test_jump__brings_a_transfer_back_as_it_was(lane):
         lane.query(f"{FORGET}; DELETE FROM lease.recovered; DELETE FROM lease.lost_command")
         lane.query("UPDATE lease.journal SET kind = NULL")
         commands = live(lane, f"request {events}")
-        before, decided = lane.query(TRANSFER), [one["decision"] for one in decisions(lane) if one["decision"] != "open"]
+        before, decided = (
+            lane.query(TRANSFER),
+            [one["decision"] for one in decisions(lane) if one["decision"] != "open"],
+        )
         jump(lane)
         for one in commands:
             lane.decide(one)

@@ -52,8 +52,8 @@ static bool query_record(struct app_db *db, const char *name, const char *const 
 
 static void keep_row(void *context, const struct app_row *row) {
     struct transfer_record *record = context;
-    struct buf *const texts[] = {&record->state,   &record->amount,  &record->due,        &record->receipt,
-                                 &record->detail,  &record->seal,    &record->key_number, &record->verdict,
+    struct buf *const texts[] = {&record->state,   &record->amount,   &record->due,        &record->receipt,
+                                 &record->detail,  &record->seal,     &record->key_number, &record->verdict,
                                  &record->payment, &record->currency, &record->fence};
     for (size_t i = 0; i < row->count; i++)
         buf_append_text(texts[i], row->values[i] != NULL ? row->values[i] : "");

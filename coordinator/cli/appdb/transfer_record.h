@@ -100,7 +100,8 @@ bool transfer_record_append_row(const char *reference, const struct transfer_rec
 bool transfer_record_write_rows(struct app_db *db, struct buf *rows, struct error *error) MUST_USE;
 /* Records that each unpaid transfer may have been sent since then, and must not be sent without an operator. */
 bool transfer_record_doubt_all(struct app_db *db, int64_t since_us, struct error *error) MUST_USE;
-/* For a database without a copy of the operators' decisions: leaves to an operator each transfer that may be stopped. */
+/* For a database without a copy of the operators' decisions: leaves to an operator each transfer that may be stopped.
+ */
 bool transfer_record_keep_stops(struct app_db *db, struct error *error) MUST_USE;
 /* Puts the transfers that wait for a batch file into the file `restored`, because a lost export may have listed them.
  */

@@ -52,7 +52,8 @@ static bool ask_coordinator(struct adopt *adopt, bool *ret_is_awaited) {
     return is_ok;
 }
 
-/* The fences rise last, so an interrupted adoption is still needed, and no job runs before its closed periods are known.
+/* The fences rise last, so an interrupted adoption is still needed, and no job runs before its closed periods are
+ * known.
  */
 static bool take_decisions(struct adopt *adopt) {
     struct handover handover = {adopt->coordinator, adopt->db, adopt->actor, adopt->reason, 0};
@@ -60,8 +61,9 @@ static bool take_decisions(struct adopt *adopt) {
     if (!handover_has_decisions(adopt->db, &has_decisions, &adopt->error))
         return false;
     if (!has_decisions)
-        cli_note(adopt->cli, "no forwarder has copied the operators' decisions into this database. Repeat any pause, and "
-                             "close or cancel again each period that must not be paid");
+        cli_note(adopt->cli,
+                 "no forwarder has copied the operators' decisions into this database. Repeat any pause, and "
+                 "close or cancel again each period that must not be paid");
     bool must_keep_stops = !has_decisions && adoption_is_needed(&adopt->seen);
     return handover_pause(&handover, &adopt->error) &&
            (!must_keep_stops || transfer_record_keep_stops(adopt->db, &adopt->error)) &&

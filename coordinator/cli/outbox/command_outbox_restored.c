@@ -142,7 +142,8 @@ static bool look_for_transfers(struct restore *restore, struct error *error) {
 /* Each unpaid transfer of the dump may have been sent in the gap, and so may each period that was due by its end. */
 static bool doubt_gap(struct restore *restore, struct error *error) {
     struct app_db *db = restore->action->sender.db;
-    return transfer_record_require_tables(db, error) && periods_note_gap(db, restore->since_us, find_gap_end(restore), error) &&
+    return transfer_record_require_tables(db, error) &&
+           periods_note_gap(db, restore->since_us, find_gap_end(restore), error) &&
            transfer_record_doubt_all(db, restore->since_us, error);
 }
 
@@ -186,8 +187,10 @@ static void tell_of_transfers(const struct restore *restore) {
                  "warning: the coordinator does not know either what was sent until %s. Each transfer and period that "
                  "may have been paid by then waits for a person, unless the Sender's find sees the payment",
                  clock_format(find_gap_end(restore), until));
-    cli_note(cli, "notices of returns since %s may be lost: have the bank repeat them, or record each with 'leasectl "
-                  "transfer resolve --returned'", since);
+    cli_note(cli,
+             "notices of returns since %s may be lost: have the bank repeat them, or record each with 'leasectl "
+             "transfer resolve --returned'",
+             since);
 }
 
 static void tell_of_files(const struct restore *restore, const size_t counts[static FATES]) {
@@ -234,7 +237,8 @@ static void print(const struct restore *restore) {
         tell_of_files(restore, counts);
 }
 
-/* The coordinator's copy of a transfer replaces the doubt, unless a loss of the topics may have left that copy behind. */
+/* The coordinator's copy of a transfer replaces the doubt, unless a loss of the topics may have left that copy behind.
+ */
 static bool repair(struct restore *restore, struct error *error) {
     struct outbox_action *action = restore->action;
     if (action->is_dry || !restore->has_transfers)
@@ -271,7 +275,8 @@ static bool reconcile(struct restore *restore, struct error *error) {
     const char *const parameters[] = {kind, LOG_N(restore->facts[HIGHEST_MARK]), NULL};
     return outbox_db_call(action->sender.db, "raise_mark", parameters, NULL, error) &&
            outbox_action_allow(action, "restored", error) &&
-           (was_paused || restore->has_transfers || outbox_action_send(action, LEASE_COMMAND_RESUME, kind, true, error));
+           (was_paused || restore->has_transfers ||
+            outbox_action_send(action, LEASE_COMMAND_RESUME, kind, true, error));
 }
 
 static enum cli_exit act(struct outbox_action *action) {

@@ -20,7 +20,8 @@ void outbox_decisions_note(struct outbox_decisions *decisions, const struct docu
     static const char *const members[][2] = {
         {"decisions", "outbox.decisions"}, {"copied", "outbox.copied"}, {"more", "outbox.more"}};
     for (size_t i = 0; i < sizeof members / sizeof *members; i++)
-        if (document_has(result, members[i][1]) && !document_copy(decisions->answer, members[i][0], result, members[i][1]))
+        if (document_has(result, members[i][1]) &&
+            !document_copy(decisions->answer, members[i][0], result, members[i][1]))
             memory_or_exit(NULL);
 }
 

@@ -12,13 +12,13 @@
 #define LOSS_MAX_US INT64_C(60000000)
 
 static void report_restore(const char *kind, outbox_problem_fn *report, void *context) {
-    report(context,
-           &(struct app_problem){"outbox_held", kind,
-                                 "this outbox has lost commits, so its database may refer to files that have been "
-                                 "deleted since, or lack transfers that were sent. If it is a copy, do not run a "
-                                 "forwarder or a worker on it",
-                                 "SELECT * FROM lease.outbox_sources",
-                                 .choices = {{"if its database was restored", "leasectl recover --actor NAME --reason TEXT"}}});
+    report(context, &(struct app_problem){
+                        "outbox_held", kind,
+                        "this outbox has lost commits, so its database may refer to files that have been "
+                        "deleted since, or lack transfers that were sent. If it is a copy, do not run a "
+                        "forwarder or a worker on it",
+                        "SELECT * FROM lease.outbox_sources",
+                        .choices = {{"if its database was restored", "leasectl recover --actor NAME --reason TEXT"}}});
 }
 
 static bool read_marks(struct cli *cli, const struct outbox_source *source, struct db_result **ret_rows,

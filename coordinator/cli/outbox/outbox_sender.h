@@ -11,7 +11,7 @@ struct outbox_sender {
     struct app_db *db;
     struct exchange *exchange;
     struct outbox_endings endings;
-    size_t taken, ended; /* by the last outbox_sender_run */
+    size_t taken, ended;    /* by the last outbox_sender_run */
     bool has_seen_decision; /* An operator's command has passed on the results. */
 
     struct outbox_purge *purge; /* gets the fence floor; may be NULL */

@@ -120,7 +120,8 @@ static bool write_records(struct transfer_restore *restore, struct transfer *tra
                  (read_records(db, transfers, count, error) || (is_dry && strcmp(error->code, "42P01") == 0));
     for (struct transfer *one = transfers; is_ok && one < transfers + count; one++) {
         const char *sends = needs_operator(one) ? TRANSFER_SENDS_MAX : "0";
-        bool was_held = transfer_record_is(&one->record, "held") && transfer_record_get_payment(&one->record) == one->payment;
+        bool was_held =
+            transfer_record_is(&one->record, "held") && transfer_record_get_payment(&one->record) == one->payment;
         one->has_lost_hold = copy_is(one, STATE, "held") && !was_held;
         if (!update_record(one))
             continue;

@@ -93,8 +93,9 @@ static void ask_for_lost_writes(struct recover *recover) {
     if (setup_file_find(&recover->file, SETUP_FILES) != NULL)
         recover_ask(recover, "if the application's database was restored, bring back the files that are in use again: "
                              "'manage.py restore_files', or in Spring --leasehold.files.command=restore");
-    recover_ask(recover, "start the application, its workers and its forwarder. If its database was restored, enter the "
-                         "lost writes again with their original times: sales, rates, corrections, accounts and holds");
+    recover_ask(recover,
+                "start the application, its workers and its forwarder. If its database was restored, enter the "
+                "lost writes again with their original times: sales, rates, corrections, accounts and holds");
 }
 
 static enum cli_exit run_stages(struct recover *recover) {

@@ -21,8 +21,9 @@ static const char *query_for(struct app_db *db, const char *postgresql, const ch
 static void keep_decision(void *rows, const struct app_row *row) {
     enum { KIND, NAME, DECISION, AT, RETRIED_AFTER };
     const char *const *values = row->values;
-    json_array_append_new(rows, json_pack("{s:s,s:s,s:s,s:s,s:s}", "kind", values[KIND], "name", values[NAME], "decision",
-                                          values[DECISION], "at", values[AT], "retried_after", values[RETRIED_AFTER]));
+    json_array_append_new(rows,
+                          json_pack("{s:s,s:s,s:s,s:s,s:s}", "kind", values[KIND], "name", values[NAME], "decision",
+                                    values[DECISION], "at", values[AT], "retried_after", values[RETRIED_AFTER]));
 }
 
 static bool read_decisions(struct app_db *db, json_t *rows, struct error *error) {
@@ -57,7 +58,7 @@ static void keep_unpaid(void *context, const struct app_row *row) {
 static bool read_unpaid(struct app_db *db, const struct period_records *records, json_t *rows, struct error *error) {
     const char *job;
     json_t *kind;
-    json_object_foreach(records->kinds_by_job, job, kind) {
+    json_object_foreach (records->kinds_by_job, job, kind) {
         struct unpaid unpaid = {rows, json_string_value(kind)};
         struct buf prefix = BUF_INIT;
         buf_appendf(&prefix, "%s/", job);
@@ -74,12 +75,12 @@ static bool read_unpaid(struct app_db *db, const struct period_records *records,
 static void add_unreleased(const struct period_records *records, json_t *rows) {
     const char *run;
     json_t *plan;
-    json_object_foreach(records->unreleased, run, plan) {
+    json_object_foreach (records->unreleased, run, plan) {
         size_t kind_size = strcspn(run, "/");
-        json_array_append_new(rows, json_pack("{s:s%,s:s,s:{s:O,s:O*,s:O*}}", "kind", run, kind_size, "name",
-                                              run + kind_size + 1, "result", "seal", json_object_get(plan, "seal"),
-                                              "totals", json_object_get(plan, "totals"), "doubts",
-                                              json_object_get(plan, "doubts")));
+        json_array_append_new(rows,
+                              json_pack("{s:s%,s:s,s:{s:O,s:O*,s:O*}}", "kind", run, kind_size, "name",
+                                        run + kind_size + 1, "result", "seal", json_object_get(plan, "seal"), "totals",
+                                        json_object_get(plan, "totals"), "doubts", json_object_get(plan, "doubts")));
     }
 }
 
@@ -90,7 +91,7 @@ static bool is_of_own_job(const struct period_records *records, const json_t *ro
     buf_appendf(&job, "%s/%.*s", text_of(row, "kind"), (int)strcspn(name, "/"), name);
     bool is_own = false;
     json_t *record;
-    json_object_foreach(records->by_run, run, record) {
+    json_object_foreach (records->by_run, run, record) {
         is_own |= strncmp(run, job.data, job.size) == 0 && (run[job.size] == '/' || run[job.size] == '\0');
     }
     buf_release(&job);
@@ -152,8 +153,8 @@ static bool load_all(struct handover *handover, const struct period_records *rec
 bool handover_run(struct handover *handover, struct error *error) {
     struct period_records records = {0};
     json_t *rows = memory_or_exit(json_array());
-    bool is_ok = period_records_read(handover->db, NULL, &records, error) && read_decisions(handover->db, rows, error) &&
-                 read_unpaid(handover->db, &records, rows, error);
+    bool is_ok = period_records_read(handover->db, NULL, &records, error) &&
+                 read_decisions(handover->db, rows, error) && read_unpaid(handover->db, &records, rows, error);
     if (is_ok)
         add_unreleased(&records, rows);
     is_ok = is_ok && load_all(handover, &records, rows, error);
@@ -168,7 +169,7 @@ bool handover_pause(struct handover *handover, struct error *error) {
     json_t *kinds = memory_or_exit(json_array()), *kind;
     const char *job;
     bool is_ok = period_records_read(handover->db, NULL, &records, error);
-    json_object_foreach(records.kinds_by_job, job, kind) {
+    json_object_foreach (records.kinds_by_job, job, kind) {
         json_array_append(kinds, kind);
     }
     char *text = memory_or_exit(json_dumps(kinds, JSON_COMPACT));

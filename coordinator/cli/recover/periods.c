@@ -56,7 +56,7 @@ void period_records_release(struct period_records *records) {
 bool period_records_sends_to(const struct period_records *records, const char *kind) {
     const char *job;
     json_t *its_kind;
-    json_object_foreach(records->kinds_by_job, job, its_kind) {
+    json_object_foreach (records->kinds_by_job, job, its_kind) {
         if (strcmp(json_string_value(its_kind), kind) == 0)
             return true;
     }
@@ -67,17 +67,18 @@ bool period_records_sends_to(const struct period_records *records, const char *k
 
 bool periods_compare(struct db *coordinator, const struct period_records *records, const char *kinds, const char *run,
                      struct db_result **ret_rows, struct error *error) {
-    static const char sql[] = "SELECT run, coalesce(verdict, ''), is_sealed::int, is_finished::int, coalesce(seal, ''), "
-                              "former, coalesce(releases, '') "
-                              "FROM lease.compare_periods($1::text::json, $2::text::json, nullif($3::text, ''))";
+    static const char sql[] =
+        "SELECT run, coalesce(verdict, ''), is_sealed::int, is_finished::int, coalesce(seal, ''), "
+        "former, coalesce(releases, '') "
+        "FROM lease.compare_periods($1::text::json, $2::text::json, nullif($3::text, ''))";
     json_t *list = memory_or_exit(json_array()), *record;
     const char *name;
-    json_object_foreach(records->by_run, name, record) {
+    json_object_foreach (records->by_run, name, record) {
         json_array_append(list, record);
     }
     char *text = memory_or_exit(json_dumps(list, JSON_COMPACT));
-    bool is_ok =
-        setup_query(coordinator, sql, (const char *const[]){text, kinds, run != NULL ? run : "", NULL}, ret_rows, error);
+    bool is_ok = setup_query(coordinator, sql, (const char *const[]){text, kinds, run != NULL ? run : "", NULL},
+                             ret_rows, error);
     free(text);
     json_decref(list);
     return is_ok;

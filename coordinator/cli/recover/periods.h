@@ -20,15 +20,7 @@ void period_records_release(struct period_records *records);
 bool period_records_sends_to(const struct period_records *records, const char *kind);
 
 /* The columns of a comparison. None is NULL, and a truth value is 1 or 0. */
-enum {
-    PERIOD_RUN,
-    PERIOD_VERDICT,
-    PERIOD_IS_SEALED,
-    PERIOD_IS_FINISHED,
-    PERIOD_SEAL,
-    PERIOD_FORMER,
-    PERIOD_RELEASES
-};
+enum { PERIOD_RUN, PERIOD_VERDICT, PERIOD_IS_SEALED, PERIOD_IS_FINISHED, PERIOD_SEAL, PERIOD_FORMER, PERIOD_RELEASES };
 /* Compares the periods of the application that has the `kinds` of transfers, a JSON array, or with a `run` that one. */
 bool periods_compare(struct db *coordinator, const struct period_records *records, const char *kinds, const char *run,
                      struct db_result **ret_rows, struct error *error) MUST_USE;

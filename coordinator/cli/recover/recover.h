@@ -1,5 +1,5 @@
-/* What the stages of `leasectl recover` share. Each finds out from the two databases whether it has work, so a run can be
- * interrupted and repeated. A stage returns CLI_YES if the next one may follow. */
+/* What the stages of `leasectl recover` share. Each finds out from the two databases whether it has work, so a run can
+ * be interrupted and repeated. A stage returns CLI_YES if the next one may follow. */
 #ifndef LEASE_CLI_RECOVER_H
 #define LEASE_CLI_RECOVER_H
 
@@ -41,8 +41,8 @@ enum cli_exit recover_try(struct recover *recover, struct call *call, const char
 /* The same, but prints its failure, and releases the call. */
 enum cli_exit recover_call(struct recover *recover, struct call *call, const char *argument);
 /* One of this folder's queries, in the coordinator's database. `parameters` ends with NULL. */
-bool recover_query(struct recover *recover, const char *query, const char *const *parameters, struct db_result **ret_rows)
-    MUST_USE;
+bool recover_query(struct recover *recover, const char *query, const char *const *parameters,
+                   struct db_result **ret_rows) MUST_USE;
 /* For `error`, which may be of either database. */
 enum cli_exit recover_fail(struct recover *recover);
 

@@ -13,9 +13,9 @@
 
 /* What the coordinator knows of one kind's outbox. */
 struct outbox_facts {
-    int64_t known_mark;    /* the highest that it has heard from this outbox or its original; 0 if none */
-    int64_t allowed_us;    /* since when this very database may feed the kind; 0 if it may not */
-    int64_t remembers_us;  /* since when it has every decision */
+    int64_t known_mark;   /* the highest that it has heard from this outbox or its original; 0 if none */
+    int64_t allowed_us;   /* since when this very database may feed the kind; 0 if it may not */
+    int64_t remembers_us; /* since when it has every decision */
     struct outbox_source source;
 };
 
@@ -31,10 +31,10 @@ static bool read_facts(struct recover *recover, const char *kind, struct outbox_
     struct db_result *row = NULL;
     *facts = (struct outbox_facts){0};
     snprintf(source->kind, sizeof source->kind, "%s", kind);
-    bool is_ok =
-        outbox_source_identify(source, recover->db, &recover->error) &&
-        recover_query(recover, "recover/outbox", (const char *const[]){kind, source->origin, source->place, NULL}, &row) &&
-        outbox_source_identify(source, recover->db, &recover->error);
+    bool is_ok = outbox_source_identify(source, recover->db, &recover->error) &&
+                 recover_query(recover, "recover/outbox",
+                               (const char *const[]){kind, source->origin, source->place, NULL}, &row) &&
+                 outbox_source_identify(source, recover->db, &recover->error);
     int64_t *const numbers[] = {&facts->known_mark, &facts->allowed_us, &facts->remembers_us};
     for (size_t i = 0; is_ok && i < sizeof numbers / sizeof *numbers; i++)
         *numbers[i] = strtoll(db_text(row, 0, i, NULL), NULL, 10);
@@ -183,7 +183,8 @@ static enum cli_exit apply(struct recover *recover) {
     enum cli_exit code = recover_try(recover, &call, recover->file.path);
     if (code != CLI_YES && code != CLI_NO)
         cli_fail(recover->cli, code, "run 'leasectl apply' until it succeeds, and then repeat this command",
-                 "the set-up file could not be applied%s%s", call.failure.size > 0 ? ": " : "", buf_text(&call.failure));
+                 "the set-up file could not be applied%s%s", call.failure.size > 0 ? ": " : "",
+                 buf_text(&call.failure));
     call_release(&call);
     return code == CLI_NO ? CLI_YES : code;
 }

@@ -49,7 +49,8 @@ static enum cli_exit jump(struct recover *recover) {
     document_free(plan);
     if (!is_behind && !has_moved)
         return CLI_YES;
-    if (!recover_step(recover, "recover from the topics what the coordinator's database has lost, and raise its fences"))
+    if (!recover_step(recover,
+                      "recover from the topics what the coordinator's database has lost, and raise its fences"))
         return CLI_YES;
     struct call leap = {.command = &command_jump};
     recover_sign(recover, &leap);
@@ -84,9 +85,10 @@ static bool await_coordinators(struct recover *recover, struct kafka_reader *rea
         int64_t now_us = clock_monotonic_us();
         moved_us = backlog.consumed != before.consumed ? now_us : moved_us;
         if (backlog.is_halted)
-            recover_ask(recover, "the input topics are not those that the coordinator has read. If Kafka is new, or has "
-                                 "deleted the commands since the backup, run 'leasectl topics apply' and 'leasectl "
-                                 "accept --all --actor NAME --reason TEXT'");
+            recover_ask(recover,
+                        "the input topics are not those that the coordinator has read. If Kafka is new, or has "
+                        "deleted the commands since the backup, run 'leasectl topics apply' and 'leasectl "
+                        "accept --all --actor NAME --reason TEXT'");
         else if (backlog.waiting > 0 && now_us - moved_us > STANDSTILL_US)
             recover_ask(recover, "start the coordinators");
         if (recover->is_waiting || backlog.waiting == 0)

@@ -22,7 +22,8 @@ static bool compare(struct recover *recover, const char *run, struct db_result *
     return is_ok;
 }
 
-/* Without an outbox, nothing tells a restored database from a copy. Without a seal, the job's own code may have paid. */
+/* Without an outbox, nothing tells a restored database from a copy. Without a seal, the job's own code may have paid.
+ */
 static bool is_safe_to_repeat(const struct recover *recover, const struct db_result *rows, size_t row) {
     return period_has(rows, row, PERIOD_IS_SEALED, "1") && setup_file_find(&recover->file, SETUP_TRANSFERS) != NULL;
 }

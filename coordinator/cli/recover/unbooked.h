@@ -4,7 +4,8 @@
 
 #include "coordinator/cli/recover/recover.h"
 
-/* Says what those of one kind wait for. With --confirm-sent, it first gives the verdict `sent` on each undecided one. */
+/* Says what those of one kind wait for. With --confirm-sent, it first gives the verdict `sent` on each undecided one.
+ */
 bool unbooked_report(struct recover *recover, const char *kind) MUST_USE;
 
 #endif

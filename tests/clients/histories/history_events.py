@@ -35,7 +35,18 @@ EARNINGS = {
 MONTH_EVENTS = ("backup", "restore", "redo", "outage", "kill", "adopt", "upgrade", "purge")
 LOSSES = ("restore", "jump", "adopt", "purge")
 MORE_LOSSES = ("restore-both", "restore-and-forget", "failover", "lose-both", "adopt-without-backup")
-MONTH_STEPS = (*MONTH_EVENTS, *MORE_LOSSES, "jump", "seal", "release", "start-over", "work", "pause", "resume")
+MONTH_STEPS = (
+    *MONTH_EVENTS,
+    *MORE_LOSSES,
+    "jump",
+    "adopt-without-copy",
+    "seal",
+    "release",
+    "start-over",
+    "work",
+    "pause",
+    "resume",
+)
 
 # Two rounds of events that lead to each state in which a transfer can rest.
 OPENINGS = {

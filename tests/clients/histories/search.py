@@ -206,8 +206,12 @@ class Search:
     def backup(self):
         self.dump = self.deployment.app.dump()
         self.due_in_dump = {key: account.due for key, account in self.accounts.items()}
+        self.held_in_dump = self._read_held()
         self.is_dump_older_than_installation = False
         self._back_up_coordinator()
+
+    def _read_held(self):
+        return {key for key, state in self.operator.read_states().items() if state == "held"}
 
     def _back_up_coordinator(self):
         if {"jump", "failover", "restore-both"} & set(self.month.steps):
@@ -250,6 +254,14 @@ class Search:
         self._recover()
         self._back_up_coordinator()
 
+    def adopt_without_copy(self):
+        """The database is from release 0.9.0, whose forwarder has copied no decisions."""
+        self.deployment.waits.skip_delays()
+        self.deployment.waits.until_rest()
+        self._install_anew()
+        self.deployment.app.query(f"DELETE FROM {self.deployment.waits.decisions}")
+        self._recover()
+
     def _install_anew(self):
         self.deployment.install_anew()
         self.is_dump_older_than_installation = True
@@ -257,6 +269,8 @@ class Search:
     def _restore_application(self):
         """A notice that no worker has booked is only in the application's database, so the restore may lose it."""
         books = self._read_books()
+        for key in self._read_held() - self.held_in_dump:
+            self.accounts[key].stops.add("a hold that the restore has undone")
         self.deployment.restore(self.dump)
         for key, account in self.accounts.items():
             if account.payments and (books.get(key) != account.total or self._is_open(key)):

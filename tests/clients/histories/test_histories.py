@@ -28,7 +28,7 @@ SAMPLES = [
     ("purged-and-restored", "java on postgresql", 0),
     ("both-restored", "python on postgresql", 0),
     ("jumped", "python on mariadb", 5),
-    ("redo-forgotten", "java on postgresql", 0),
+    ("redo-forgotten", "python on postgresql", 0),
     ("paused", "python on postgresql", 0),
     ("both-lost", "python on postgresql", 0),
     ("both-lost-when-sealed", "java on mariadb", 0),
@@ -70,7 +70,7 @@ def test_one_history(check):
     check(history_events.parse(text), stack)
 
 
-@pytest.mark.default_for("restored", "adopted", "older-backup", "repeated-and-adopted")
+@pytest.mark.default_for("restored", "adopted", "older-backup", "repeated-and-adopted", "redo-forgotten")
 @pytest.mark.parametrize(("name", "stack", "more_payees"), SAMPLES, ids=[name for name, *_ in SAMPLES])
 def test_sample(check, seeded, name, stack, more_payees):
     check(history_events.known_month(name, seeded, more_payees), stack)

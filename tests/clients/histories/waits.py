@@ -26,6 +26,7 @@ class Waits:
     def __init__(self, coordinator, app):
         self.coordinator, self.app, self.session = coordinator, app, app.session()
         self.now = "UTC_TIMESTAMP(6)" if app.is_mysql else "now()"
+        self.decisions = "leasehold_decision" if app.is_mysql else "lease_outbox.decision"
         coordinator.query(POSTPONE)
 
     def until_rest(self, has_workers=lambda: False):
@@ -43,9 +44,8 @@ class Waits:
 
     def until_copied(self):
         """Until the forwarder has copied the operators' decisions, which takes a fraction of a second."""
-        table = "leasehold_decision" if self.app.is_mysql else "lease_outbox.decision"
         newest = "SELECT coalesce(extract(epoch FROM max(at)) * 1000000, 0) FROM lease.operator_decision"
-        copied = f"SELECT 1 FROM {table} WHERE decided_at >= {int(self.coordinator.value(newest))} LIMIT 1"
+        copied = f"SELECT 1 FROM {self.decisions} WHERE decided_at >= {int(self.coordinator.value(newest))} LIMIT 1"
         eventually(lambda: self._query(copied), 30, "the decisions are copied", every=0.1)
 
     def skip_delays(self):
