@@ -1,12 +1,14 @@
-"""What five years of daily periods cost the everyday work, and what `outbox restored` costs against 0.8.0."""
+"""What five years of daily periods cost the everyday work, and what `recover` costs against the last release."""
 
 import contextlib
 import datetime
 import os
+import re
 import statistics
 import subprocess
 import time
 
+import release
 from aged_installation import WHO, AgedInstallation
 from job_costs import worst
 from mysql import MYSQL, MysqlServer
@@ -69,13 +71,24 @@ def aged_against_new(bench):
     return worst("ctl_aged_vs_new", cases)
 
 
-def time_restore(paid, program, count):
+def load_released_function(database):
+    """The released program reads the coordinator's copies through a function that has other columns now."""
+    views = (release.source(release.LATEST) / "sql/views/R__views_releases.sql").read_text(encoding="utf-8")
+    database.query(re.search(r"DROP FUNCTION IF EXISTS lease\.transfer_amounts.*?\n\$\$;", views, re.S)[0])
+
+
+def time_restore(paid, program, is_released, count):
     """The application's database has lost the records of all paid transfers."""
     paid.app.query("DELETE FROM leasehold_transfer WHERE left(payee, 4) = 'paid'")
     paid.app.query(f"TRUNCATE {paid.app.table}")
     since = paid.place.database.value("SELECT installed_at FROM lease.identity") + datetime.timedelta(milliseconds=1)
-    command = [program, "outbox", "restored", "transfers", "--since", since.isoformat(), *WHO]
-    seconds = seconds_of(lambda: subprocess.run(command, env=paid.ctl.environment, capture_output=True, check=True))
+    source = "leasehold_source" if paid.app.is_mysql else "lease_outbox.source"
+    paid.app.query(f"UPDATE {source} SET mark = {int(since.timestamp() * 10**6)}")
+    if is_released:
+        load_released_function(paid.place.database)
+    words = ["outbox", "restored", "transfers"] if is_released else ["recover"]
+    command = [program, *words, *WHO]
+    seconds = seconds_of(lambda: subprocess.run(command, env=paid.ctl.environment, capture_output=True, check=False))
     assert paid.app.query("SELECT count(*) FROM leasehold_transfer WHERE state = 'begun'") == [(count + 1,)]
     return seconds
 
@@ -91,9 +104,9 @@ def restore_against_the_last(bench):
                 paid.forwarder.kill()
                 paid.add_payees(count)
                 paid.settle_down()
-                ours, released = (time_restore(paid, program, count) for program in programs)
+                ours, released = (time_restore(paid, program, program == programs[1], count) for program in programs)
                 cases[name] = ours / released, f"{ours:.1f} s against {released:.1f}"
-                bench.tell(f"  outbox restored on {name}: {cases[name][1]}")
+                bench.tell(f"  recover on {name}: {cases[name][1]}")
     return worst("restored_vs_release", cases)
 
 

@@ -3,7 +3,7 @@
 
 #include "common/log.h"
 #include "coordinator/cli/appdb/app_fences.h"
-#include "coordinator/cli/apply/setup_query.h"
+#include "coordinator/cli/setup_query.h"
 #include "coordinator/cli/outbox/outbox_db.h"
 #include "coordinator/cli/cli_query.h"
 

@@ -3,10 +3,10 @@
 #include "coordinator/cli/appdb/app_fences.h"
 #include "coordinator/cli/appdb/transfer_record.h"
 #include "coordinator/cli/apply/adoption.h"
-#include "coordinator/cli/apply/setup_query.h"
+#include "coordinator/cli/setup_query.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/messages/word.h"
-#include "coordinator/cli/recover/handover.h"
+#include "coordinator/cli/lost/handover.h"
 
 struct adopt {
     struct cli *cli;

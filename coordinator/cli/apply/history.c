@@ -1,7 +1,7 @@
 /* See history.h. An entry is the text "KEY SECTION VALUE". */
 #include "coordinator/cli/apply/history.h"
 
-#include "coordinator/cli/apply/setup_query.h"
+#include "coordinator/cli/setup_query.h"
 #include "coordinator/compose/document.h"
 #include "coordinator/cli/cli_query.h"
 

@@ -2,7 +2,7 @@
 #include "coordinator/cli/apply/outcome.h"
 
 #include "coordinator/cli/apply/history.h"
-#include "coordinator/cli/apply/setup_query.h"
+#include "coordinator/cli/setup_query.h"
 #include "coordinator/cli/cli_query.h"
 
 static bool is_open(const struct step *step) {

@@ -5,7 +5,7 @@
 #include "coordinator/cli/appdb/app_privileges.h"
 #include "coordinator/cli/apply/removal_commands.h"
 #include "coordinator/cli/apply/scripts.h"
-#include "coordinator/cli/apply/setup_query.h"
+#include "coordinator/cli/setup_query.h"
 #include "coordinator/cli/cli_query.h"
 
 #include <jansson.h>

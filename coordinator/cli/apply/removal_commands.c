@@ -3,7 +3,7 @@
 #include "coordinator/cli/apply/removal_commands.h"
 
 #include "coordinator/cli/appdb/app_job.h"
-#include "coordinator/cli/apply/setup_query.h"
+#include "coordinator/cli/setup_query.h"
 #include "coordinator/cli/cli_query.h"
 #include "coordinator/report/text.h"
 

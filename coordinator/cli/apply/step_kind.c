@@ -1,7 +1,7 @@
 /* The step of `leasectl apply` for a kind with its topic. */
 #include "common/topics.h"
 #include "coordinator/cli/apply/plan.h"
-#include "coordinator/cli/apply/setup_query.h"
+#include "coordinator/cli/setup_query.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/outbox/outbox_db.h"
 #include "coordinator/cli/outbox/outbox_source.h"

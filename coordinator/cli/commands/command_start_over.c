@@ -6,7 +6,7 @@
 #include "coordinator/cli/listing.h"
 #include "coordinator/cli/messages/exchange.h"
 #include "coordinator/cli/messages/word.h"
-#include "coordinator/cli/recover/periods.h"
+#include "coordinator/cli/lost/periods.h"
 #include "coordinator/report/text.h"
 
 #include <string.h>

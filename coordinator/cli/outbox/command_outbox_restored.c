@@ -10,7 +10,7 @@
 #include "coordinator/cli/outbox/outbox_db.h"
 #include "coordinator/cli/outbox/transfer_restore.h"
 #include "coordinator/cli/appdb/transfer_record.h"
-#include "coordinator/cli/recover/periods.h"
+#include "coordinator/cli/lost/periods.h"
 
 #include <jansson.h>
 #include <stdlib.h>

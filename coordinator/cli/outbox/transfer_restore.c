@@ -23,6 +23,7 @@ enum {
     IS_LISTED,
     UPHELD,
     IS_SENT,
+    IS_STOPPED,
     COLUMNS
 };
 
@@ -65,6 +66,15 @@ static const char *describe_loss(const struct transfer *transfer) {
                                                      : LOST ", and the amount that may have been sent is unknown";
 }
 
+/* A stop from before the release is recorded as a refusal without an amount. */
+static const char *find_verdict(const struct transfer *transfer) {
+    if (copy_is(transfer, IS_PAID_ELSEWHERE, "1"))
+        return "paid_elsewhere";
+    bool is_early_stop =
+        copy_is(transfer, IS_STOPPED, "1") && copy_is(transfer, STATE, "refused") && copy_is(transfer, AMOUNT, "0");
+    return is_early_stop ? "stopped" : "";
+}
+
 /* Returns whether it has changed the record. A record that lacks returns stays at its payment, until a Sender books
  * them. */
 static bool update_record(struct transfer *transfer) {
@@ -81,7 +91,7 @@ static bool update_record(struct transfer *transfer) {
     set(&record->state, state);
     set(&record->amount, takes_due ? buf_text(&record->due) : transfer->copy[AMOUNT]);
     set(&record->currency, transfer->copy[CURRENCY]);
-    set(&record->verdict, !is_behind && copy_is(transfer, IS_PAID_ELSEWHERE, "1") ? "paid_elsewhere" : "");
+    set(&record->verdict, is_behind ? "" : find_verdict(transfer));
     if (!copy_is(transfer, KEY_NUMBER, ""))
         set(&record->key_number, transfer->copy[KEY_NUMBER]);
     return true;
@@ -122,7 +132,7 @@ static bool write_records(struct transfer_restore *restore, struct transfer *tra
         const char *sends = needs_operator(one) ? TRANSFER_SENDS_MAX : "0";
         bool was_held =
             transfer_record_is(&one->record, "held") && transfer_record_get_payment(&one->record) == one->payment;
-        one->has_lost_hold = copy_is(one, STATE, "held") && !was_held;
+        one->has_lost_hold = copy_is(one, STATE, "held") && !was_held && !copy_is(one, IS_STOPPED, "1");
         if (!update_record(one))
             continue;
         count_transfer(restore, one);

@@ -1,6 +1,6 @@
 /* leasectl recover: repairs the loss of either database from the other one, by calling the single commands. */
 #include "common/rfc3339.h"
-#include "coordinator/cli/apply/setup_query.h"
+#include "coordinator/cli/setup_query.h"
 #include "coordinator/cli/cli_query.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/messages/word.h"

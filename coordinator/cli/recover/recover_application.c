@@ -5,7 +5,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/outbox/outbox_db.h"
 #include "coordinator/cli/outbox/outbox_source.h"
-#include "coordinator/cli/recover/handover.h"
+#include "coordinator/cli/lost/handover.h"
 #include "coordinator/cli/recover/recover.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* The last stage of `leasectl recover`: the periods and transfers that follow from a repair. */
 #include "coordinator/cli/commands.h"
-#include "coordinator/cli/recover/periods.h"
+#include "coordinator/cli/lost/periods.h"
 #include "coordinator/cli/recover/recover.h"
 #include "coordinator/cli/recover/unbooked.h"
 #include "coordinator/report/text.h"

@@ -143,7 +143,7 @@ BEGIN
     ELSIF r.name <> '' AND r.mode = 'run' THEN
       v_count := v_count + lease.load_period(r.kind, r.name, r.told, r.decision, v_at)::int;
     ELSIF r.name <> '' AND lease.load_transfer(r.kind, r.name, r.told, r.decision, v_at) THEN
-      PERFORM lease.note_decision(r.kind, r.name, v_at);
+      PERFORM lease.note_decision(r.kind, r.name, 'epoch'::timestamptz + (r.told ->> 'at')::bigint * interval '1 us') WHERE r.decision IS NOT NULL;
       v_count := v_count + 1;
     END IF;
   END LOOP;

@@ -18,7 +18,7 @@ BEGIN
   IF c.transfer IS NOT NULL THEN
     t := lease.with_report(t, c.transfer::json, false);
     -- An operator has stopped it in the application's database, before it had an item.
-    t.is_stopped := t.is_stopped OR (c.code = 'dropped' AND c.transfer::json ->> 'verdict' = 'stopped') IS TRUE;
+    t.is_stopped := t.is_stopped OR (c.code IN ('dropped', 'withheld') AND c.transfer::json ->> 'verdict' = 'stopped') IS TRUE;
   ELSIF (d.lease).ended_at IS NULL THEN
     RETURN t;
   END IF;

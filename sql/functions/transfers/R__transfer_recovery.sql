@@ -111,22 +111,21 @@ DECLARE
   is_sent constant boolean := p_told #>> '{transfer,state}' IS NOT DISTINCT FROM 'sent';
   v_retried_after constant bigint := CASE WHEN p_decision = 'retried' THEN (p_told ->> 'retried_after')::bigint END;
   is_retry_open constant boolean := v_retried_after >= coalesce((p_told ->> 'fence')::bigint, 0);
-  lacks_payload boolean;
   l lease.lease;
   t lease.transfer_payment;
 BEGIN
+  SELECT * INTO l FROM lease.lease x WHERE x.lease = p_lease AND x.kind = p_kind;
+  IF p_decision IS NULL AND (l.payload IS NOT NULL OR l.state IS NULL AND (p_told ->> 'is_queued')::boolean IS NOT FALSE)
+     OR EXISTS (SELECT FROM lease.bundled_item b WHERE b.lease = p_lease AND b.kind = p_kind AND b.bundle IS NOT NULL) THEN
+    RETURN false;
+  END IF;
   SELECT * INTO l FROM lease.lease x WHERE x.lease = p_lease AND x.kind = p_kind FOR UPDATE;
   IF NOT FOUND THEN
     l := lease.absent_lease();
     l.kind := p_kind;
     l.lease := p_lease;
   END IF;
-  lacks_payload := l.payload IS NULL;
   l.payload := coalesce(l.payload, p_told -> 'payload');
-  IF p_decision IS NULL AND (NOT lacks_payload OR l.state = 'absent' AND (p_told ->> 'is_queued')::boolean)
-     OR EXISTS (SELECT FROM lease.bundled_item b WHERE b.lease = p_lease AND b.kind = p_kind AND b.bundle IS NOT NULL) THEN
-    RETURN false;
-  END IF;
 
   SELECT * INTO t FROM lease.transfer_payment x WHERE x.lease = p_lease AND x.kind = p_kind AND x.state IS NOT NULL;
   t := lease.with_report(CASE WHEN FOUND THEN t ELSE lease.new_transfer(l) END, p_told -> 'transfer', false);

@@ -131,7 +131,7 @@ class EarningsSearch:
         self.dump, self.months_in_dump = self.shop.app.dump(), len(self.months)
 
     def restore(self):
-        """It follows restore.md. Since the backup, no sale was changed and nothing was redone."""
+        """It follows the checklist of release 0.9.0. Since the backup, no sale was changed and nothing was redone."""
         self.shop.operate("pause", "transfers").check(YES)
         self.shop.restore(self.dump)
         lost_months = self.months[self.months_in_dump :]
@@ -230,8 +230,8 @@ class EarningsSearch:
     def _is_expected(self, problem):
         """The coordinator has the real time, so it calls the months owed that the search has not reached."""
         if problem["problem"] in UNPAID:
-            month, payee, *_ = Line.of(problem["subject"], 0, False)
-            return self.payees[payee].is_account_closed or (month, payee) in self.paymaster.stops
+            _, payee, *_ = Line.of(problem["subject"], 0, False)
+            return self.payees[payee].is_account_closed
         return problem["problem"] == "owed" or (problem["problem"] == "outbox_withdrawn" and self.paymaster.stops)
 
     def _answer(self, problems, may_redo):

@@ -126,7 +126,7 @@ class Search:
         self._check_marks()
 
     def _answer_doubts(self, problem="doubted"):
-        """Returns whether there were any. For a period that may be paid, the operator first reads the bank's statement."""
+        """Returns whether there were any. If the period may be paid, the operator first reads the statement."""
         doubts = self.deployment.ctl("stuck", "--problem", problem, "-o", "json").json
         if "--paid-elsewhere" in str(doubts):
             in_parallel(self.operator.repeat_from_statement, list(self.accounts.values()))

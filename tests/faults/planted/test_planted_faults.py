@@ -15,6 +15,7 @@ PLACES = {"J": CLIENTS, "T": CLIENTS, "P": SERVERS, "P2": CLIENTS | SERVERS, "I9
 PLACES |= {"O2": SERVERS, "O3": CLIENTS | SERVERS, "O4": SERVERS, "O6": CLIENTS}
 PLACES["O1"] = CLIENTS | {"mysql"}  # a function of PostgreSQL cannot commit
 PLACES["T12"] = {"coordinator"}  # Only the coordinator purges.
+PLACES["T17"] = {"coordinator"}  # Only the coordinator jumps.
 PLACES["T16"] = {"leasectl"}  # Only an operator pays by hand or by file.
 
 

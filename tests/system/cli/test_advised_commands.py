@@ -17,6 +17,7 @@ pytestmark = pytest.mark.default
 HOLES = {
     "run": "settlement/pay/2026-06",
     "earlier_run": "settlement/compute/2026-06",
+    "release_run": "settlement/send/2026-06",
     "job": "settlement/pay",
     "despite": " --despite send",
     "finding": " --finding late_rows --seen 5f0c91ae",

@@ -42,7 +42,7 @@ def _read_note(driver: Any, name: str) -> Json:
 
 
 def _end_of(plan: Plan) -> datetime:
-    return plan.bounds[1] if plan.end else _backend.current.now() - UNDATED_AGE
+    return plan.bounds[1] if plan.bounds else _backend.current.now() - UNDATED_AGE
 
 
 def _describe_total(driver: Any, run: str, plan: Plan) -> str:

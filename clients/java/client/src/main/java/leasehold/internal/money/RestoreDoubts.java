@@ -66,8 +66,8 @@ record RestoreDoubts(Connection connection, JobStore period, Plan plan) {
             }
         }
         List<String> described = new ArrayList<>();
-        totals.forEach((currency, total) ->
-                described.add(TransferNames.describeAmount(total.toPlainString(), plan.hasCurrency() ? currency : null)));
+        totals.forEach((currency, total) -> described.add(
+                TransferNames.describeAmount(total.toPlainString(), plan.hasCurrency() ? currency : null)));
         return described.isEmpty() ? "0" : String.join(", ", described);
     }
 }

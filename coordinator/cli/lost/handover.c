@@ -1,11 +1,11 @@
 /* See handover.h. */
-#include "coordinator/cli/recover/handover.h"
+#include "coordinator/cli/lost/handover.h"
 
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/appdb/transfer_record.h"
-#include "coordinator/cli/apply/setup_query.h"
+#include "coordinator/cli/setup_query.h"
 #include "coordinator/cli/cli_query.h"
-#include "coordinator/cli/recover/periods.h"
+#include "coordinator/cli/lost/periods.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -27,7 +27,7 @@ static void keep_decision(void *rows, const struct app_row *row) {
 }
 
 static bool read_decisions(struct app_db *db, json_t *rows, struct error *error) {
-    return app_job_query(db, query_for(db, "recover/decisions", "recover/decisions_mysql"), NULL, 0,
+    return app_job_query(db, query_for(db, "lost/decisions", "lost/decisions_mysql"), NULL, 0,
                          &(struct app_reader){keep_decision, rows}, error) ||
            strcmp(error->code, "42P01") == 0;
 }
@@ -62,7 +62,7 @@ static bool read_unpaid(struct app_db *db, const struct period_records *records,
         struct unpaid unpaid = {rows, json_string_value(kind)};
         struct buf prefix = BUF_INIT;
         buf_appendf(&prefix, "%s/", job);
-        bool is_ok = app_job_query(db, query_for(db, "recover/unpaid", "recover/unpaid_mysql"),
+        bool is_ok = app_job_query(db, query_for(db, "lost/unpaid", "lost/unpaid_mysql"),
                                    (const char *const[]){unpaid.kind, buf_text(&prefix)}, 2,
                                    &(struct app_reader){keep_unpaid, &unpaid}, error);
         buf_release(&prefix);
@@ -70,6 +70,26 @@ static bool read_unpaid(struct app_db *db, const struct period_records *records,
             return false;
     }
     return true;
+}
+
+/* After a restore of the application alone, the coordinator has all of them, and none needs to be read. */
+static bool add_lacking(struct handover *handover, const struct period_records *records, json_t *rows,
+                        struct error *error) {
+    json_t *unpaid = memory_or_exit(json_array());
+    struct db_result *answer = NULL;
+    bool is_ok = read_unpaid(handover->db, records, unpaid, error);
+    char *text = memory_or_exit(json_dumps(unpaid, JSON_COMPACT));
+    is_ok = is_ok && setup_query(handover->coordinator, cli_query("lost/lacking"), (const char *const[]){text, NULL},
+                                 &answer, error);
+    if (is_ok) {
+        json_t *lacking = memory_or_exit(json_loads(db_text(answer, 0, 0, NULL), 0, NULL));
+        json_array_extend(rows, lacking);
+        json_decref(lacking);
+    }
+    db_result_free(answer);
+    free(text);
+    json_decref(unpaid);
+    return is_ok;
 }
 
 static void add_unreleased(const struct period_records *records, json_t *rows) {
@@ -154,7 +174,7 @@ bool handover_run(struct handover *handover, struct error *error) {
     struct period_records records = {0};
     json_t *rows = memory_or_exit(json_array());
     bool is_ok = period_records_read(handover->db, NULL, &records, error) &&
-                 read_decisions(handover->db, rows, error) && read_unpaid(handover->db, &records, rows, error);
+                 read_decisions(handover->db, rows, error) && add_lacking(handover, &records, rows, error);
     if (is_ok)
         add_unreleased(&records, rows);
     is_ok = is_ok && load_all(handover, &records, rows, error);

@@ -1,5 +1,5 @@
 /* See setup_query.h. */
-#include "coordinator/cli/apply/setup_query.h"
+#include "coordinator/cli/setup_query.h"
 
 bool setup_query(struct db *db, const char *sql, const char *const *parameters, struct db_result **ret_rows,
                  struct error *error) {

@@ -1,9 +1,9 @@
 /* See periods.h. */
-#include "coordinator/cli/recover/periods.h"
+#include "coordinator/cli/lost/periods.h"
 
 #include "common/clock.h"
 #include "coordinator/cli/appdb/app_job.h"
-#include "coordinator/cli/apply/setup_query.h"
+#include "coordinator/cli/setup_query.h"
 #include "coordinator/cli/cli_query.h"
 
 #include <stdlib.h>
@@ -41,7 +41,7 @@ bool period_records_read(struct app_db *db, const char *run, struct period_recor
     records->by_run = memory_or_exit(json_object());
     records->kinds_by_job = memory_or_exit(json_object());
     records->unreleased = memory_or_exit(json_object());
-    return app_job_query(db, cli_query("recover/records"), (const char *const[]){run != NULL ? run : ""}, 1,
+    return app_job_query(db, cli_query("lost/records"), (const char *const[]){run != NULL ? run : ""}, 1,
                          &(struct app_reader){keep_record, records}, error) ||
            strcmp(error->code, "42P01") == 0;
 }
@@ -92,7 +92,7 @@ bool period_has(const struct db_result *rows, size_t row, size_t column, const c
  * period counts as lost until it has been started over. */
 static bool withdraw(struct app_db *db, json_t *record, struct error *error) {
     const char *run = json_string_value(json_object_get(record, "run"));
-    return (app_job_query(db, cli_query("recover/withdraw_due"), &run, 1, NULL, error) ||
+    return (app_job_query(db, cli_query("lost/withdraw_due"), &run, 1, NULL, error) ||
             strcmp(error->code, "42P01") == 0) &&
            app_job_mark_mixed(db, run, true, json_integer_value(json_object_get(record, "fence")), error);
 }
@@ -129,7 +129,7 @@ static bool write_note(struct app_db *db, const char *name, json_t *members, str
     bool exists = false;
     bool is_ok = app_job_query(db, cli_query("appdb/job_record"), &name, 1,
                                &(struct app_reader){app_db_note_row, &exists}, error) &&
-                 app_job_query(db, cli_query(exists ? "recover/note_replace" : "recover/note_add"),
+                 app_job_query(db, cli_query(exists ? "lost/note_replace" : "lost/note_add"),
                                (const char *const[]){name, text}, 2, NULL, error);
     free(text);
     json_decref(members);

@@ -1,7 +1,7 @@
 /* Gives the coordinator what only the application's database still has: the operators' decisions, the unpaid transfers,
  * and the sealed periods that await their release. lease.load_from_application takes them. */
-#ifndef LEASE_CLI_RECOVER_HANDOVER_H
-#define LEASE_CLI_RECOVER_HANDOVER_H
+#ifndef LEASE_CLI_LOST_HANDOVER_H
+#define LEASE_CLI_LOST_HANDOVER_H
 
 #include "coordinator/cli/appdb/app_db.h"
 

@@ -1,5 +1,4 @@
-/* The statements of `leasectl apply` and `leasectl adopt` in the coordinator's database. `parameters` ends with NULL.
- */
+/* Statements in the coordinator's database whose parameters are all text. `parameters` ends with NULL. */
 #ifndef LEASE_CLI_SETUP_QUERY_H
 #define LEASE_CLI_SETUP_QUERY_H
 

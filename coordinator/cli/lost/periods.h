@@ -1,6 +1,6 @@
 /* An application's periods beside what the coordinator remembers of them. lease.compare_periods has the verdicts. */
-#ifndef LEASE_CLI_RECOVER_PERIODS_H
-#define LEASE_CLI_RECOVER_PERIODS_H
+#ifndef LEASE_CLI_LOST_PERIODS_H
+#define LEASE_CLI_LOST_PERIODS_H
 
 #include "coordinator/cli/appdb/app_db.h"
 
