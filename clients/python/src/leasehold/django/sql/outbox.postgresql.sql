@@ -530,15 +530,15 @@ BEGIN
   END IF;
   IF to_regprocedure('lease_outbox.version()') IS NOT NULL THEN
     EXECUTE 'SELECT lease_outbox.version()' INTO v_loaded;
-    IF v_loaded > 3 THEN
-      RAISE EXCEPTION 'this file is version 3 of the outbox, and version % is loaded', v_loaded USING ERRCODE = 'LE102';
+    IF v_loaded > 4 THEN
+      RAISE EXCEPTION 'this file is version 4 of the outbox, and version % is loaded', v_loaded USING ERRCODE = 'LE102';
     END IF;
   END IF;
 END $$;
 
 CREATE SCHEMA IF NOT EXISTS lease_outbox;
 
-CREATE OR REPLACE FUNCTION lease_outbox.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 3';
+CREATE OR REPLACE FUNCTION lease_outbox.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 4';
 
 CREATE TABLE IF NOT EXISTS lease_outbox.item (
   kind         text COLLATE "C",
