@@ -48,7 +48,7 @@ bool outbox_db_clear_refusal(struct app_db *db, const char *kind, struct error *
     return app_db_query(db, sql, (const char *const[]){kind}, 1, NULL, error);
 }
 
-/* The payload is as in docs/reference/transfer-record.md. */
+/* The payload is as in clients/records.md. */
 static void note_transfer(void *context, const struct app_row *row) {
     enum { SEAL_DIGITS = 64 };
     struct document *payload = NULL;

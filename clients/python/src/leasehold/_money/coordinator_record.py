@@ -6,7 +6,7 @@ from .._wire import Json
 
 
 class CoordinatorRecord(NamedTuple):
-    """The fields have the names of the JSON's members, which docs/reference/transfer-record.md describes."""
+    """The fields have the names of the JSON's members, which clients/records.md describes."""
 
     stopped: bool = False
     """Whether an operator has cancelled or dismissed the transfer."""

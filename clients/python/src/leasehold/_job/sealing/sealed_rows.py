@@ -1,4 +1,4 @@
-"""Lists and digests whom a period pays, and how much. docs/reference/job-record.md defines the digest."""
+"""Lists and digests whom a period pays, and how much. clients/records.md defines the digest."""
 
 import contextlib
 import functools

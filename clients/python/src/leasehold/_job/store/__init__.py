@@ -1,1 +1,1 @@
-"""The table leasehold_job, and the JSON in its rows. docs/reference/job-record.md describes them."""
+"""The table leasehold_job, and the JSON in its rows. clients/records.md describes them."""

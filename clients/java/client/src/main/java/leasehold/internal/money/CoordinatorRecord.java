@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 
 /**
  * What the coordinator remembers of a transfer. A grant's payload has it as {@code transfer}, whose fields
- * docs/reference/transfer-record.md describes.
+ * clients/records.md describes.
  */
 record CoordinatorRecord(JsonNode fields) {
     /** Tells whether an operator has stopped the transfer. Only a retry sends it then. */

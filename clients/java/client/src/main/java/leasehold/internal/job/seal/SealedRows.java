@@ -18,7 +18,7 @@ import leasehold.internal.job.output.OutputEntry;
 
 /**
  * The sealed columns of one period, as its plan describes them, in a connection's open transaction.
- * docs/reference/job-record.md defines their digest.
+ * clients/records.md defines their digest.
  */
 public final class SealedRows {
     /** In a query, this stands for the FROM and WHERE of the period's rows. No SQL has that character. */

@@ -1,7 +1,7 @@
 package leasehold.internal.job.store;
 
 /**
- * A row of the table leasehold_job, which docs/reference/job-record.md describes. It stands for a period or a part.
+ * A row of the table leasehold_job, which clients/records.md describes. It stands for a period or a part.
  *
  * @param fence the fence of the latest attempt that has taken the row over
  * @param position a period's {@link Plan}, or the position at which a part's next chunk begins

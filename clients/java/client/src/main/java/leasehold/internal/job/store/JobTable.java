@@ -12,7 +12,7 @@ import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Inserts;
 import leasehold.internal.jdbc.Interceptor;
 
-/** The statements on leasehold_job, which job-record.md describes. The test kit keeps the rows in memory. */
+/** The statements on leasehold_job, which records.md describes. The test kit keeps the rows in memory. */
 public class JobTable {
     public static final String NAME = "leasehold_job";
     static final String COLUMNS = "run varchar(300), part varchar(160), fence bigint NOT NULL, "

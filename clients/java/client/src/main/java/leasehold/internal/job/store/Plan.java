@@ -30,7 +30,7 @@ import leasehold.internal.text.Reason;
 
 /**
  * Says how a period is being settled, and what came of it. It is stored as JSON in the period's row, where the other
- * clients and leasectl read it too; docs/reference/job-record.md describes that form.
+ * clients and leasectl read it too; clients/records.md describes that form.
  *
  * <p>Only this class knows the JSON's keys. A plan is immutable, and a changed copy keeps the members that this client
  * does not know.
