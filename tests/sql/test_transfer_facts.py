@@ -50,6 +50,17 @@ def test_stop_of_a_held_transfer__keeps_the_outbox_from_requesting_it(lane, verb
     assert forward(lane) == "requested"
 
 
+@pytest.mark.parametrize("state", ["refused", "returned"])
+@pytest.mark.parametrize("change", [{}, {"amount": "80"}, {"payment": 3}], ids=str)
+def test_dismissed_transfer__is_listed_again_only_if_it_has_changed(lane, state, change):
+    record = {"state": state, "amount": "70", "payment": 2}
+    forward(lane)
+    attempt(lane, "fail", record, code=state)
+    assert (operate(lane, "dismiss"), forward(lane)) == ("dismissed", "requested")
+    attempt(lane, "fail", record | change, code=state)
+    assert lane.query("SELECT state FROM lease.transfers") == [(state if change else "dropped",)]
+
+
 def test_payment_by_hand__is_remembered_while_the_item_is_open(lane):
     forward(lane)
     record = {"state": "confirmed", "amount": "50", "payment": 1, "verdict": "paid_elsewhere"}

@@ -30,6 +30,20 @@ BEGIN
 END
 $$;
 
+-- Whether the attempt only reports again what an operator has dismissed, because a restore or a redo has enqueued the transfer.
+CREATE OR REPLACE FUNCTION lease.repeats_dismissed(t lease.transfer_payment, c lease.input, d lease.decision) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  reported lease.transfer_payment;
+BEGIN
+  IF NOT t.is_stopped OR t.state NOT IN ('refused', 'returned') OR t.state IS DISTINCT FROM ((d.lease).health).code THEN
+    RETURN false;
+  END IF;
+  reported := lease.with_report(t, c.transfer::json, false);
+  RETURN (reported.payment = t.payment AND reported.amount::numeric = t.amount::numeric) IS TRUE;
+END
+$$;
+
 -- A retry asks for a payment, and ends a stop. One with a verdict does neither, and neither does that of a transfer which is
 -- listed as undecided: a retry of the whole kind must not pay what an operator has cancelled.
 CREATE OR REPLACE FUNCTION lease.after_retry(t lease.transfer_payment, l lease.lease, c lease.input, p_at timestamptz)
@@ -130,6 +144,9 @@ BEGIN
       d.result.holder := NULL;
       d.result.payload := lease.operator_of(c);
     WHEN c.command IN ('finish', 'fail', 'release') AND (d.result).changes_lease THEN
+      IF lease.repeats_dismissed(t, c, d) THEN
+        d.lease.dismissed_at := p_at;
+      END IF;
       t := lease.after_attempt(t, c, d);
     WHEN (d.result).outcome = 'requested' THEN
       t.currency := coalesce(t.currency, (d.lease).payload ->> 'currency');

@@ -78,6 +78,11 @@ public final class HistoryHost extends HikariDataSource {
                 worker = client.worker("transfers").concurrency(4).prefetch(32).start(this::handle);
                 yield null;
             }
+            case "start_rechecks" -> {
+                faults = JSON.convertValue(words.get(1), new TypeReference<>() {});
+                worker = client.worker("transfers").start(senderWithoutBank());
+                yield null;
+            }
             default -> {
                 worker.close();
                 yield null;
@@ -119,6 +124,27 @@ public final class HistoryHost extends HikariDataSource {
             sender = IS_RELEASED_CLIENT ? sender.find(one -> find(one, Instant.EPOCH)) : sender.findSince(this::find);
         }
         sender.handle(item);
+    }
+
+    /** Only a worker whose handler is a Sender rechecks holds. */
+    private Sender senderWithoutBank() {
+        return new Sender(HistoryHost::unavailable).find(HistoryHost::unavailable)
+                .hold((connection, one) -> withFaultsOf(one).hold())
+                .record((connection, one, receipt) ->
+                        withFaultsOf(one).book(connection, one, one.amount(), receipt, "record-fails"))
+                .returned((connection, one, reason) ->
+                        withFaultsOf(one).book(connection, one, one.amount().negate(), null, "returned-fails"));
+    }
+
+    private static String unavailable(Transfer transfer) {
+        throw new BankUnavailableException("closed for " + transfer.payee());
+    }
+
+    /** A commit has no faults here, because the thread may already have counted those of another transfer. */
+    private HistoryHost withFaultsOf(Transfer transfer) {
+        List<String> own = faults.getOrDefault(transfer.payee() + "/" + transfer.currency(), List.of());
+        attempt.set(new Attempt(own.stream().filter(fault -> !fault.matches(".*-[0-9]")).toList(), new AtomicInteger()));
+        return this;
     }
 
     private String find(Transfer transfer, Instant since) throws IOException {

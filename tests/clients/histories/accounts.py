@@ -35,6 +35,7 @@ class Account:
         self.stops = set()
         """Why nothing may leave until a person asks for it."""
         self.is_dismissed = False
+        self.dismissed_problem = None
         self.is_held = False
         self.faults = []
         self.answers = {}

@@ -66,6 +66,14 @@ class Deployment(contextlib.ExitStack):
             self._start_host()
             self.waits.expire_grants()
 
+    def recheck(self, faults):
+        """A worker asks `hold` about the resting transfers, without a grant. The bank is unavailable meanwhile."""
+        self.waits.bring_holds_near()
+        self.call("start_rechecks", faults)
+        self.waits.until_rechecked()
+        self.waits.until_rest(has_workers=lambda: True)
+        self.call("stop_worker")
+
     def restart_coordinator(self):
         self.coordinator.kill()
         self.coordinator.start()

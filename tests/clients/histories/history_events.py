@@ -1,7 +1,7 @@
 """The events that a history consists of, and the months that the search generates from them.
 
 A month is a list of steps. At each `events` step, every payee has its own events. All other steps concern every payee.
-Workers get transfers only in the steps `work`, `outage` and `kill`, and a transfer that is put off waits for the next.
+The bank gets transfers only in the steps `work`, `outage` and `kill`, and a transfer that is put off waits for the next.
 """
 
 import dataclasses
@@ -46,6 +46,9 @@ MONTH_STEPS = (
     "work",
     "pause",
     "resume",
+    "close",
+    "book",
+    "recheck",
 )
 
 # Two rounds of events that lead to each state in which a transfer can rest.
@@ -170,7 +173,9 @@ def steps_around(order, random):
         steps += ["start-over", "events", "work", "release"] if is_slow_redo else [event]
         if event in ("restore", "restore-both", "jump", "redo") and random.random() < 0.7:
             steps.append("work")
-        steps += ["events", "work"] if random.random() < 0.8 else ["events"]
+        steps += ["events", "recheck"] if random.random() < 0.3 else ["events"]
+        if random.random() < 0.8:
+            steps += ["work", "book"] if random.random() < 0.3 else ["work"]
     return steps
 
 

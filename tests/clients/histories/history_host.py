@@ -128,11 +128,23 @@ def start_worker(planned):
     workers.append(client.worker("transfers", handle, concurrency=4, prefetch=32))
 
 
+def start_rechecks(planned):
+    """Only a worker whose handler is a Sender rechecks holds."""
+
+    def unavailable(_transfer):
+        raise leasehold.BankUnavailable
+
+    faults.clear()
+    faults.update(planned)
+    sender = leasehold.Sender(unavailable, find=unavailable, hold=hold, record=record, returned=returned)
+    workers.append(client.worker("transfers", sender))
+
+
 def stop_worker():
     workers.pop().close()
 
 
-CALLS = {call.__name__: call for call in (compute, release, notice, start_worker, stop_worker)}
+CALLS = {call.__name__: call for call in (compute, release, notice, start_worker, start_rechecks, stop_worker)}
 
 if __name__ == "__main__":
     pymysql.install_as_MySQLdb()

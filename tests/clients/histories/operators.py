@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from leasectl import NO, YES, all_problems
 
-RUN = "settlement/pay/2026-06"
+RUN, RELEASE = "settlement/pay/2026-06", "settlement/send/2026-06"
 PREFIX = f"transfers/{RUN}/"
 COMMAND_STOPS = {"a cancel", "a dismissal"}
 MOVED = "may have moved paid money"
@@ -39,8 +39,7 @@ class Operator:
         return {name.removeprefix(PREFIX): state for name, state in rows}
 
     def list_transfers(self):
-        release = RUN.replace(RUN.split("/")[1], "send")
-        rows = self.deployment.ctl("transfer", "ls", release, "--limit", "10000", "-o", "json").check(YES).json
+        rows = self.deployment.ctl("transfer", "ls", RELEASE, "--limit", "10000", "-o", "json").check(YES).json
         return {row["payee"]: row["state"] for row in rows}
 
     def _read_withdrawn(self):
@@ -62,7 +61,7 @@ class Operator:
     def retry(self, account):
         if self._command(account, "retry"):
             account.stops.clear()
-            account.is_dismissed = False
+            account.is_dismissed, account.dismissed_problem = False, None
 
     def cancel(self, account):
         if self._command(account, "cancel"):
@@ -73,6 +72,8 @@ class Operator:
         if self._command(account, "dismiss", problem=problem):
             account.stops.add("a dismissal")
             account.is_dismissed = True
+            if problem and problem["problem"] in ("transfer_refused", "transfer_returned"):
+                account.dismissed_problem = problem["problem"]
 
     def by_hand(self, account):
         if done := self._command(account, "transfer resolve", "--paid-elsewhere"):
@@ -129,8 +130,11 @@ class Operator:
         return any(problem["code"] == "differences" for problem in all_problems(self.deployment.ctl))
 
     def book_differences(self):
-        """This operator has no corrections elsewhere. Returns all that is booked, by account."""
+        """This operator has no corrections elsewhere."""
         self.deployment.operate("books", "differences", RUN, "--book", "--again").check(YES)
+
+    def read_entries(self):
+        """Returns all that is booked, by account."""
         booked = collections.Counter()
         for entry in self.deployment.ctl("books", "entries", RUN.rpartition("/")[0], "-o", "json").check(YES).json:
             booked[entry["payee"]] += int(entry["amount"])

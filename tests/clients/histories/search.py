@@ -9,7 +9,7 @@ import time
 from accounts import Account
 from history_events import ANSWERS, COMMANDS, COMMIT_FAULTS, EARNINGS, ERRORS, HOLDS
 from leasectl import YES
-from operators import RUN, Operator, in_parallel
+from operators import RELEASE, RUN, Operator, in_parallel
 
 ADVICE_ROUNDS_MAX = 12
 BANK_CALLS_BEFORE_A_KILL = 5
@@ -30,6 +30,7 @@ class Search:
         self.round_numbers = itertools.count()
         self.is_dump_older_than_installation = False
         self.forgotten_dues = None
+        self.is_closed = False
 
     def run(self):
         """Returns each history that breaks a rule, with the first rule that it breaks. The shortest comes first."""
@@ -117,6 +118,10 @@ class Search:
     def release(self):
         new_payees = [payee for payee in self.payees if self.accounts and not payee.accounts]
         self._store_earnings()
+        if self.is_closed:
+            self.deployment.call("compute")
+            self.deployment.call("release")
+            return
         assert self.deployment.call("compute") in ("FINISHED", "ALREADY_FINISHED")
         if not self._answer_doubts():
             self._check_total([payee.accounts["EUR"] for payee in new_payees if "EUR" in payee.accounts])
@@ -151,7 +156,21 @@ class Search:
         if rows:
             self.deployment.app.query("INSERT INTO earning VALUES " + ", ".join(["%s"] * len(rows)), *rows)
 
+    def close(self):
+        """All payees are paid by other means. If the month is sealed, the operator closes its release."""
+        run = RELEASE if "seal" in self.month.steps else RUN
+        self._store_earnings()
+        self.deployment.operate("close", run, "--paid-elsewhere").check(YES)
+        self.is_closed = True
+        for account in self.accounts.values():
+            account.pay_by_hand(account.due)
+
+    def book(self):
+        if not self.deployment.is_released:
+            self.operator.book_differences()
+
     def start_over(self):
+        self._forget_dismissals()
         rates = [] if self.deployment.is_released else ["--new-rates"]
         self.deployment.operate("start-over", RUN, "--discard", *rates, "--despite", "send").check(YES)
 
@@ -159,15 +178,22 @@ class Search:
         self.start_over()
         self.release()
 
+    def _plan_faults(self):
+        return {key: [*one.faults, "held"] if one.is_held else one.faults for key, one in self.accounts.items()}
+
+    def recheck(self):
+        self.deployment.recheck(self._plan_faults())
+
     def work(self):
-        faults = {key: [*one.faults, "held"] if one.is_held else one.faults for key, one in self.accounts.items()}
-        self.deployment.work(faults)
+        self.deployment.work(self._plan_faults())
         self.operator.look()
         for key, account in self.accounts.items():
             account.faults = []
             if account.bank != "keys" and self.operator.listed.get(key, {}).get("problem") == "transfer_refused":
                 account.answers.clear()
-        self._check_books()
+        if not self.is_closed:
+            self._check_books()
+            self._check_dismissals()
 
     def outage(self):
         """No commit reaches the application's database, and then the coordinator is killed."""
@@ -259,6 +285,7 @@ class Search:
         self.deployment.waits.skip_delays()
         self.deployment.waits.until_rest()
         self._install_anew()
+        self._forget_dismissals()
         self.deployment.app.query(f"DELETE FROM {self.deployment.waits.decisions}")
         self._recover()
 
@@ -281,6 +308,12 @@ class Search:
     def _forget_redo(self):
         """After two losses, no copy has a redo that came between them."""
         self.forgotten_dues = self.due_in_dump
+        self._forget_dismissals()
+
+    def _forget_dismissals(self):
+        """From here on, a dismissed transfer may be listed again."""
+        for account in self.accounts.values():
+            account.dismissed_problem = None
 
     def _is_open(self, key):
         return self.states.get(key) in ("waiting", "undecided", "failed", "dropped")
@@ -326,6 +359,7 @@ class Search:
     def upgrade(self):
         self.operator.look()
         self._check_books()
+        self._forget_dismissals()
         self.deployment.upgrade()
 
     # ---- the rules that the bank cannot check by itself ----
@@ -360,8 +394,16 @@ class Search:
             finding = f"{booked} is booked, the payee holds {account.total}, and it is {self.states.get(key)}"
             account.check(booked == account.total or is_listed or lacks_notice, "The books agree", finding)
 
+    def _check_dismissals(self):
+        for key, problem in self.operator.listed.items():
+            is_back = problem["problem"] == self.accounts[key].dismissed_problem and not self.deployment.is_released
+            self.accounts[key].check(not is_back, "Stopped stays stopped", f"the dismissed {problem['problem']} is back")
+
     def end(self):
         """All holds and faults end, and the bank repeats its notices. At last, the operator takes each stop back."""
+        if self.is_closed:
+            assert "done: " in self.deployment.recover()
+            return
         for account in self.accounts.values():
             account.is_held, account.faults = False, []
             self._repeat_notices(account)
@@ -375,10 +417,13 @@ class Search:
         said = self.deployment.recover()
         assert "done: " in said, said
         is_reported = self.operator.is_asked_to_book() or "upgrade" in self.month.steps
-        booked, (paid, uncertain) = self.operator.book_differences(), self.operator.read_payments()
+        booked_before = self.operator.read_entries()
+        self.operator.book_differences()
+        booked, (paid, uncertain) = self.operator.read_entries(), self.operator.read_payments()
         for key, account in self.accounts.items():
             state, account.correction = self.states.get(key), booked[key]
-            account.check(is_reported or not booked[key], "Advice ends", "its difference was not reported")
+            is_new = booked[key] != booked_before[key]
+            account.check(is_reported or not is_new, "Advice ends", "its difference was not reported")
             finding = f"the books have paid {paid[key]}, and the payee holds {account.total}"
             account.check(paid[key] == max(account.total, 0) or key in uncertain, "The books agree", finding)
             finding = f"{account.due} is due, {account.total} paid, {account.correction} booked, and it is {state}"

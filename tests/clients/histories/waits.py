@@ -19,6 +19,7 @@ CREATE TRIGGER postpone BEFORE UPDATE ON lease.lease FOR EACH ROW
 ITEMS = """
 SELECT lease, ended_at IS NULL OR state = 'dead' AND dismissed_at IS NULL, state = 'held' OR ready_at <= now(), fence
   FROM lease.lease WHERE kind = 'transfers' ORDER BY lease"""
+IS_HELD = "position('held' IN payload) > 0"
 PAST, POSTPONED = "'2020-01-01'", "'3000-01-01'"
 
 
@@ -52,6 +53,14 @@ class Waits:
         """Ends those of the transfers that are put off or held."""
         self._set_due(self._rows(f"due_at = {POSTPONED}"), PAST)
         self._change_leases("ready_at = now(), check_at = now() WHERE ready_at > now()")
+
+    def bring_holds_near(self):
+        """A worker rechecks a held transfer in the last minute before its row is due."""
+        self.recheck_at = self._query(f"SELECT {self.now} + INTERVAL '55' SECOND")[0][0]
+        self._set_due(self._rows(f"due_at = {POSTPONED} AND {IS_HELD}"), f"'{self.recheck_at}'")
+
+    def until_rechecked(self):
+        eventually(lambda: not self._rows(f"due_at = '{self.recheck_at}'"), 45, "the holds are rechecked", every=0.15)
 
     def expire_grants(self):
         """Ends the claims and the grants of a worker that was killed."""

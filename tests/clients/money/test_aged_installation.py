@@ -16,9 +16,10 @@ from waiting import eventually
 
 PAYEES, DAYS = 40, 70
 SLACK = 25  # An index gains a level, and a table of a few pages is read whole.
-POSTGRESQL_COSTS = (
-    "SELECT query, sum(shared_blks_hit + shared_blks_read) / sum(calls) FROM pg_stat_statements GROUP BY 1"
-)
+# The coordinator keeps house once a minute, and plans anew then. Each round has the test's own call instead.
+POSTGRESQL_COSTS = """
+SELECT query, sum(shared_blks_hit + shared_blks_read) / sum(calls) FROM pg_stat_statements
+ WHERE query <> 'SELECT lease.housekeep()' OR userid = current_user::regrole GROUP BY 1"""
 MYSQL_TABLES = [f"performance_schema.events_statements_summary_by_{name}" for name in ("digest", "program")]
 MYSQL_COSTS = f"""
 SELECT digest_text, sum_rows_examined / count_star FROM {MYSQL_TABLES[0]} WHERE schema_name = DATABASE()
