@@ -86,3 +86,11 @@ def test_setting_that_is_a_dict__counts_with_its_numbers(other, is_other_code):
         return _read_settings(types.SimpleNamespace(_wrapped=types.SimpleNamespace(PAYROLL=value)))
 
     assert (read({"fees": [2], "host": "a"}) != read(other)) == is_other_code
+
+
+@pytest.mark.parametrize(
+    ("text", "counts"), [("0.25", True), ("1,500", True), ("3.3%", True), ("10.0.0.7", False), ("web-2", False)]
+)
+def test_setting_that_is_a_text__counts_if_it_is_a_number(text, counts):
+    settings = types.SimpleNamespace(_wrapped=types.SimpleNamespace(FEES={"new": text}))
+    assert _read_settings(settings) == {"FEES": {"new": text if counts else None}}

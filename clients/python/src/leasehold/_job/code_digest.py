@@ -11,6 +11,7 @@ import functools
 import hashlib
 import importlib.util
 import os
+import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from decimal import Decimal
@@ -20,6 +21,7 @@ from typing import Any
 
 _INSTALLED = {"site-packages", "dist-packages"}
 _SCALARS = (str, bytes, int, float, Decimal, Fraction, enum.Enum, type(None), type(...))
+_NUMBER = re.compile(r"[-+]?[\d,_]*\.?\d+ ?%?")
 # Python calls these methods of a class, although no code names them.
 _IMPLICIT_NAMES = ("__init__", "__post_init__", "__call__")
 
@@ -131,7 +133,7 @@ class _Search:
 
 
 def _read_settings(settings: Any) -> dict[str, Any]:
-    """Returns the numbers in Django's settings, such as a fee. A text, such as a host's name, may differ by host."""
+    """Returns the numbers in Django's settings, also "0.25". Any other text, such as an address, may differ by host."""
     values = {name: getattr(settings._wrapped, name) for name in dir(settings._wrapped) if name.isupper()}
     return {name: _numbers_in(value) for name, value in values.items()}
 
@@ -142,7 +144,8 @@ def _numbers_in(value: Any) -> Any:
         return {key: _numbers_in(member) for key, member in value.items()}
     if type(value) in (list, tuple):
         return [_numbers_in(member) for member in value]
-    return value if type(value) in (int, float, Decimal) else None
+    is_number = type(value) in (int, float, Decimal, Fraction) or (type(value) is str and _NUMBER.fullmatch(value))
+    return value if is_number else None
 
 
 def _package_of(module_name: str) -> str:
