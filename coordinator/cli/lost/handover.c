@@ -118,6 +118,12 @@ static bool is_of_own_job(const struct period_records *records, const json_t *ro
     return is_own;
 }
 
+/* A job that has never begun a period has no record, and must still not pay one that was closed. */
+static bool is_close(const json_t *row) {
+    const char *decision = text_of(row, "decision");
+    return decision != NULL && (strcmp(decision, "paid_elsewhere") == 0 || strcmp(decision, "abandoned") == 0);
+}
+
 /* A transfer to whom nothing is due needs no item, unless an operator has decided about it. */
 static bool describe_transfer(struct app_db *db, json_t *row, bool *ret_is_wanted, struct error *error) {
     struct transfer_record record = {0};
@@ -157,7 +163,7 @@ static bool load_all(struct handover *handover, const struct period_records *rec
     for (size_t i = 0; is_ok && i < json_array_size(rows); i++) {
         json_t *row = json_array_get(rows, i);
         const char *name = text_of(row, "name");
-        bool is_wanted = *name == '\0' || is_of_own_job(records, row);
+        bool is_wanted = *name == '\0' || is_close(row) || is_of_own_job(records, row);
         if (!is_wanted && transfer_record_is_name(name))
             is_ok = describe_transfer(handover->db, row, &is_wanted, error);
         if (is_wanted)

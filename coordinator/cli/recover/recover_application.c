@@ -181,8 +181,13 @@ static enum cli_exit apply(struct recover *recover) {
     if (recover_is_plan(recover))
         call_add_option(&call, "plan", NULL);
     enum cli_exit code = recover_try(recover, &call, recover->file.path);
-    if (code != CLI_YES && code != CLI_NO)
-        cli_fail(recover->cli, code, "run 'leasectl apply' until it succeeds, and then repeat this command",
+    if (code == CLI_PERMISSION)
+        cli_fail(recover->cli, code,
+                 "repeat this command with the tables' owner in --app-database-file. If that was the owner, first run "
+                 "'leasectl apply FILE', which says what the administrator must do",
+                 "this login may not apply the set-up file to the application's database");
+    else if (code != CLI_YES && code != CLI_NO)
+        cli_fail(recover->cli, code, "run 'leasectl apply FILE' until it succeeds, and then repeat this command",
                  "the set-up file could not be applied%s%s", call.failure.size > 0 ? ": " : "",
                  buf_text(&call.failure));
     call_release(&call);

@@ -122,12 +122,15 @@ enum cli_exit recover_payments(struct recover *recover) {
     enum cli_exit code = start_lost_periods_over(recover);
     if (recover->has_repaired)
         return code;
+    for (size_t i = 0; code == CLI_YES && i < recover->file.count; i++)
+        if (setup_section_is_queue(&recover->file.sections[i]))
+            code = resume(recover, recover->file.sections[i].name);
+    if (code == CLI_YES)
+        code = report_periods(recover);
     for (size_t i = 0; code == CLI_YES && i < recover->file.count; i++) {
         const struct setup_section *queue = &recover->file.sections[i];
-        if (setup_section_is_queue(queue))
-            code = resume(recover, queue->name);
-        if (code == CLI_YES && queue->type == SETUP_TRANSFERS && !unbooked_report(recover, queue->name))
+        if (queue->type == SETUP_TRANSFERS && !unbooked_report(recover, queue->name))
             code = recover_fail(recover);
     }
-    return code == CLI_YES ? report_periods(recover) : code;
+    return code;
 }

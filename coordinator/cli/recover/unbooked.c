@@ -93,7 +93,7 @@ bool unbooked_report(struct recover *recover, const char *kind) {
     size_t undecided = 0, unbooked = db_rows(rows);
     for (size_t i = 0; i < unbooked; i++)
         undecided += *db_text(rows, i, IS_UNDECIDED, NULL) == '1';
-    bool is_ok = true;
+    bool is_ok = true, waits_for_periods = recover->is_waiting;
     if (undecided > 0 && arguments_has(&recover->cli->arguments, "confirm-sent") &&
         recover_step(recover, "confirm %zu transfers as sent", undecided)) {
         is_ok = confirm_all(recover, kind, rows);
@@ -107,7 +107,8 @@ bool unbooked_report(struct recover *recover, const char *kind) {
                     "not uploaded, was not made",
                     undecided);
     if (unbooked > undecided)
-        recover_ask(recover, "let the workers book %zu payments again", unbooked - undecided);
+        recover_ask(recover, "%slet the workers book %zu payments again", waits_for_periods ? "after that, " : "",
+                    unbooked - undecided);
     db_result_free(rows);
     return is_ok;
 }

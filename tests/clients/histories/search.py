@@ -31,6 +31,7 @@ class Search:
         self.is_dump_older_than_installation = False
         self.forgotten_dues = None
         self.is_closed = False
+        self.is_released = False
 
     def run(self):
         """Returns each history that breaks a rule, with the first rule that it breaks. The shortest comes first."""
@@ -128,6 +129,7 @@ class Search:
         if "seal" in self.month.steps and self.deployment.call("release") == "NOT_READY":
             assert self._answer_doubts("blocked")  # The release has found the doubt of a period that was sealed before.
         assert self.deployment.call("release") in ("FINISHED", "ALREADY_FINISHED")
+        self.is_released = True
         self._check_marks()
 
     def _answer_doubts(self, problem="doubted"):
@@ -232,9 +234,15 @@ class Search:
     def backup(self):
         self.dump = self.deployment.app.dump()
         self.due_in_dump = {key: account.due for key, account in self.accounts.items()}
-        self.held_in_dump = self._read_held()
+        self.held_in_dump = self._read_held_records()
         self.is_dump_older_than_installation = False
         self._back_up_coordinator()
+
+    def _read_held_records(self):
+        """After an adoption, the coordinator learns of a hold only when its row is next forwarded."""
+        if not self.is_released:
+            return set()
+        return {key for (key,) in self.deployment.app.query("SELECT payee FROM leasehold_transfer WHERE state = 'held'")}
 
     def _read_held(self):
         return {key for key, state in self.operator.read_states().items() if state == "held"}

@@ -61,8 +61,13 @@ class Installation:
         problem = eventually(lambda: self.problems("not_adopted"), 60, "it is named")[0]
         names = {"NAME": "ann", "TEXT": "installed anew"}
         words = [names.get(word, word) for word in shlex.split(problem["choices"][0]["command"])[1:]]
-        assert "add --intact" in self.ctl(*words).check(NO).err
-        self.recover()
+        said = self.ctl(*words).check(NO).err
+        if self.app.query(f"SELECT 1 FROM {'leasehold_source' if self.app.is_mysql else 'lease_outbox.source'}"):
+            assert "add --intact" in said
+            self.recover()
+        else:  # Nothing was ever forwarded, so there is nothing to ask.
+            self.ctl(*words).check(YES)
+            assert self.problems("not_adopted") == []
 
     def recover(self):
         for code in (NO, YES):
@@ -77,7 +82,7 @@ class Installation:
     def audit(self):
         self.place.wait_idle()
         found = Books(self.place).audit()
-        assert found.code == 0, found
+        assert found.code == 0, str(found)
 
 
 @pytest.fixture
@@ -192,6 +197,7 @@ def test_transfers__are_held_until_adopted_and_nobody_is_paid_again(old, install
     new.audit()
 
 
+@pytest.mark.default_for("postgresql-driver")
 @pytest.mark.parametrize("client", ["driver", "java"])
 def test_period_paid_by_batch_file__stays_closed(old, install, bank, client):
     job, period = f"royalties-{secrets.token_hex(3)}", "settlement/send/2026-06"

@@ -14,6 +14,7 @@ FINDINGS = tomllib.loads("".join((ROOT / f"findings/{name}.toml").read_text() fo
 REPORT_CODES = {"late_change": "changed", "blocked": "blocked", "owed": "waiting"}
 OWN_REPORT_CODES = {"foreign_rows": "foreign", "first_call_failed": "unprepared", "no_calendar": "unprepared"}
 REACHED_BY_A_JOB = ("redo_pays_carried", "redo_pays_corrected", "payouts_edited")
+REACHED_BY_A_RESTORE = ("restore_differs", "may_be_paid")  # The search of histories runs their choices.
 
 
 def run_each_choice(month, reach, problem):
@@ -62,7 +63,7 @@ def test_late_rows_of_a_released_period__offer_a_redo_that_runs_and_names_the_lo
 def test_findings_that_a_client_reports(month):
     finish(month)  # It creates the table of jobs.
     for finding, entry in FINDINGS.items():
-        if "choices" in entry and finding not in REACHED_BY_A_JOB:
+        if "choices" in entry and finding not in REACHED_BY_A_JOB + REACHED_BY_A_RESTORE:
             run_each_choice(month, functools.partial(report, finding=finding), entry["problem"])
 
 

@@ -223,7 +223,7 @@ final class LeaseBook extends Book {
         itsFence = row.fence;
     }
 
-    /** The lease ended in a history that a restore or failover left behind. */
+    /** The lease ended in a history that a restore or failover left behind, or it is a transfer that waits there. */
     private void recovered(Row row) throws IOException {
         if (isLive || isUnfenced) {
             fences.recovered(isLive ? grant.fence : itsFence, row);
@@ -233,7 +233,7 @@ final class LeaseBook extends Book {
         last = row;
         step = row.step;
         generation = row.generation;
-        finalNumber = row.number;
+        finalNumber = "ready".equals(row.state) ? Fact.NONE : row.number;
         finalAt = row.at;
         finalEvent = row.state;
     }

@@ -3,7 +3,8 @@ SELECT kind || '/' || lease AS subject, since,
        CASE WHEN is_negative THEN 'its amount is negative, so nothing was sent, and the payee owes you that amount'
             WHEN has_other_account THEN format('the payee''s account has changed since the approval, so nothing was sent; '
                                                'for the ends of both accounts, run leasectl transfer ls %s', item)
-            ELSE format('it was refused, and nothing was paid; for the reason, run leasectl transfer ls %s', item) END AS cause,
+            ELSE format('it was refused, or a redo or a restore has left it to you, and nothing was paid; '
+                        'for the reason, run leasectl transfer ls %s', item) END AS cause,
        'leasectl show ' || item AS command,
        CASE WHEN is_negative THEN lease.choice('to deduct it from the payee''s next period; then book the period''s differences',
                                                replace(resolve, ' --actor', ' --amount 0 --actor'))
