@@ -485,7 +485,7 @@ static const struct member action_members[] = {ACTION};
 #define RESTART ACTION, {"start_over", read_boolean, false, AT(start_over), 0, 0}, {"fence", read_integer, false, AT(fence), 1, LEASE_FENCE_MAX}
 static const struct member retry_members[] = {
     RESTART, {"accept", read_acceptance, false, AT(code), 0, 0}, {"verdict", read_payment_verdict, false, AT(resolution), 0, 0},
-    TRANSFER,
+    {"seen", read_id, false, AT(seen), 0, 0}, TRANSFER,
 };
 #define CAUSE {"cause", read_cause, false, AT(resolution), 0, 0}
 static const struct member pause_members[] = {ACTION, CAUSE};

@@ -62,6 +62,7 @@ static void suggest_conditions(struct completion *completion) {
     suggest(completion, "covering", "held; its resources are still being covered");
     suggest(completion, "lapsed", "held, and past its expiry");
     suggest(completion, "unfenced", "in progress without a grant");
+    suggest(completion, "resting", "a transfer that is on hold or withheld");
 }
 
 static void suggest_outcomes(struct completion *completion) {

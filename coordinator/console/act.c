@@ -12,6 +12,7 @@
 #include "common/kafka_producer.h"
 #include "common/lease.h"
 #include "coordinator/compose/compose.h"
+#include "coordinator/report/text.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -65,7 +66,9 @@ bool act_has_room(const struct console *console, struct http_reply *reply) {
 
 /* ---- what is sent ------------------------------------------------------------------------------------------ */
 
-static bool is_known(struct console *console, struct http_reply *reply, const char *kind, const char *lease, bool *ret_is_held) {
+/* A job, and a period that has never begun, have no lease. What is reported about them can still be dismissed or retired. */
+static bool is_known(struct console *console, enum lease_command command, struct http_reply *reply, const char *kind, const char *lease,
+                     bool *ret_is_held) {
     const char *values[OUTPUT_COLUMNS_MAX];
     struct report_rows rows;
     struct error error;
@@ -74,12 +77,12 @@ static bool is_known(struct console *console, struct http_reply *reply, const ch
         return false;
     }
     bool is_asked = console_ask(console, &report_lease, REPORT_WHOLE, (const char *const[]){kind, lease}, 1, &rows, &error);
-    bool is_there = is_asked && rows.count > 0;
+    bool is_there = is_asked && (rows.count > 0 || command == LEASE_COMMAND_DISMISS || command == LEASE_COMMAND_RETIRE);
     if (!is_asked)
         api_fail(reply, console_status_of(&error), error.code, error.message);
     else if (!is_there)
         api_fail(reply, 404, "unknown", "there is no such lease");
-    if (is_there) {
+    if (is_there && rows.count > 0) {
         report_read(&rows, 0, values);
         *ret_is_held = strcmp(values[rows_column(&report_lease, "state")], "held") == 0;
     }
@@ -106,8 +109,10 @@ static bool compose_word(struct compose *compose, enum lease_command command, co
     const struct buf *body = http_request_body(request);
     if (memchr(buf_text(body), '\0', body->size) != NULL || !compose_begin(compose, buf_text(body), error))
         return error_set(error, ERROR_REJECT, "invalid_json", "the body is not a JSON object");
-    /* For these commands the protocol makes both optional. */
-    if (command != LEASE_COMMAND_RESOLVE && (document_text(compose->data, "actor") == NULL || document_text(compose->data, "reason") == NULL))
+    const char *actor = document_text(compose->data, "actor"), *reason = document_text(compose->data, "reason");
+    bool lacks_one = actor == NULL || reason == NULL;
+    /* The coordinator refuses a resolve without them, and names the field. For the other commands, both are optional there. */
+    if (lacks_one ? command != LEASE_COMMAND_RESOLVE : text_is_blank(actor) || text_is_blank(reason))
         return error_set(error, ERROR_REJECT, "missing", "actor and reason are required; both are recorded in the journal");
     return true;
 }
@@ -158,7 +163,7 @@ static void begin(struct console *console, enum lease_command command, struct ht
     const char *kind = http_request_argument(reply->request, "kind"), *lease = is_for_kind ? kind : http_request_argument(reply->request, "lease");
     struct error error;
     bool is_held = false;
-    if (!act_is_allowed(console, reply) || !(is_for_kind ? is_known_kind(console, reply, kind) : is_known(console, reply, kind, lease, &is_held)))
+    if (!act_is_allowed(console, reply) || !(is_for_kind ? is_known_kind(console, reply, kind) : is_known(console, command, reply, kind, lease, &is_held)))
         return;
     if (!act_has_room(console, reply))
         return;
@@ -187,6 +192,7 @@ static const struct {
     {LEASE_OUTCOME_FINAL, 409, "The lease has already ended."},
     {LEASE_OUTCOME_HELD, 409, "The lease is live. Use leasectl release to revoke it."},
     {LEASE_OUTCOME_OUT_OF_STEP, 409, "The lease's state does not allow this. Only held work can be extended, only a grant released, only ended work retried, only a failure dismissed, and unfenced work cannot be cancelled."},
+    {LEASE_OUTCOME_UNKNOWN, 404, "There is no such lease, and nothing is reported under its name."},
     {LEASE_OUTCOME_MALFORMED, 400, "The command is invalid."},
 };
 
@@ -203,7 +209,7 @@ static void answer_outcome(const struct act *act, struct http_reply *reply, cons
         }
     const char *reason = values[rows_column(rows->report, "reason")];
     if (is_refused && reason != NULL && strcmp(reason, "unseen") == 0)
-        message = "Nothing was dismissed: there is a change, a doubt or a difference that `seen` does not name. Reload the page, and read it.";
+        message = "Nothing was done, because this has changed since the page was loaded. Close this dialog, and read the page again.";
     buf_append_byte(&reply->body, '{');
     if (is_refused)
         buf_appendf(&reply->body, "\"error\":\"%s\",\"message\":\"%s\",", event, message);

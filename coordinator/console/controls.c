@@ -21,17 +21,30 @@ static void begin_button(struct buf *page, const char *action, const char *kind)
     append_data(page, "kind", kind);
 }
 
-static void append_button(struct buf *page, const char *action, const char *label, const char *kind) {
-    begin_button(page, action, kind);
-    buf_appendf(page, ">%s…</button>", label);
-}
-
 void controls_append_amount(const char *id, struct buf *page) {
     char *kind = memory_copy_bytes(id, strcspn(id, "/"));
     begin_button(page, "payload", kind);
     append_data(page, "lease", id + strlen(kind) + 1);
     buf_append_text(page, ">Show amount…</button>");
     free(kind);
+}
+
+void controls_append_button(struct buf *page, const char *action, const char *label, const char *kind) {
+    begin_button(page, action, kind);
+    buf_appendf(page, ">%s…</button>", label);
+}
+
+void controls_append_retry(const char *const *lease, struct buf *page) {
+    const char *dismissed_at = lease[rows_column(&report_lease, "dismissed_at")];
+    begin_button(page, "retry", lease[rows_column(&report_lease, "kind")]);
+    append_data(page, "seen", dismissed_at != NULL ? dismissed_at : lease[rows_column(&report_lease, "ended_at")]);
+    buf_append_text(page, ">Retry…</button>");
+}
+
+static void append_pause_link(struct buf *page, const char *kind) {
+    buf_append_text(page, "<a href=\"/pauses?kind=");
+    html_append_in_url(page, kind);
+    buf_append_text(page, "\">Pauses</a>");
 }
 
 /* A count's column is named after its condition. */
@@ -67,10 +80,10 @@ void controls_draw_kinds(const struct report_rows *rows, struct buf *page) {
         for (size_t i = 0; i < report->column_count; i++)
             if (filled[i])
                 append_cell(page, &report->columns[i], values[kind], values[i]);
-        buf_append_text(page, "<td data-name=\"ACTION\" class=\"number\">");
-        append_button(page, values[paused] ? "resume" : "pause", values[paused] ? "Resume" : "Pause", values[kind]);
-        buf_append_text(page, "</td>");
-        buf_append_text(page, "</tr>");
+        buf_append_text(page, "<td data-name=\"ACTION\" class=\"number\"><span class=\"actions\">");
+        append_pause_link(page, values[kind]);
+        controls_append_button(page, values[paused] ? "resume" : "pause", values[paused] ? "Resume" : "Pause", values[kind]);
+        buf_append_text(page, "</span></td></tr>");
     }
     buf_append_text(page, "</tbody></table>");
 }
@@ -81,18 +94,22 @@ static void append_lease_buttons(struct buf *page, const struct report *report, 
     bool has_ended = values[rows_column(report, "ended_at")] != NULL;
     bool is_bundle = strncmp(values[rows_column(report, "lease")], bundle, strlen(bundle)) == 0;
     buf_append_text(page, "<p class=\"actions\">");
-    if (!is_bundle && strcmp(condition, "finished") != 0 && strcmp(condition, "unfenced") != 0)
-        append_button(page, has_ended ? "retry" : "cancel", has_ended ? "Retry" : "Cancel", kind);
+    bool can_change = !is_bundle && strcmp(condition, "finished") != 0 && strcmp(condition, "unfenced") != 0;
+    if (can_change && has_ended)
+        controls_append_retry(values, page);
+    else if (can_change)
+        controls_append_button(page, "cancel", "Cancel", kind);
     if (controls_applies_to(LEASE_COMMAND_DISMISS, condition) && values[rows_column(report, "dismissed_at")] == NULL) {
         begin_button(page, "dismiss", kind);
         append_data(page, "seen", values[rows_column(report, "seen")]);
         buf_append_text(page, ">Dismiss…</button>");
     }
-    append_button(page, "payload", "Show payload", kind);
+    controls_append_button(page, "payload", "Show payload", kind);
     buf_append_text(page, "</p>");
 }
 
-static void draw_lease(const struct report_rows *rows, const char *const *left_out, struct buf *page) {
+static void draw_lease(const struct report_rows *rows, const char *const *left_out, bool has_buttons,
+                       struct buf *page) {
     const char *values[OUTPUT_COLUMNS_MAX], *shown[OUTPUT_COLUMNS_MAX];
     size_t column = rows_column(rows->report, "error_summary");
     report_read(rows, 0, values);
@@ -102,7 +119,8 @@ static void draw_lease(const struct report_rows *rows, const char *const *left_o
     const char *errors = shown[column];
     shown[column] = NULL;
     rows_append_pairs(page, rows->report, shown);
-    append_lease_buttons(page, rows->report, values);
+    if (has_buttons)
+        append_lease_buttons(page, rows->report, values);
     if (errors == NULL)
         return;
     buf_append_text(page, "<h2>Errors</h2><code id=\"errors\">");
@@ -111,14 +129,19 @@ static void draw_lease(const struct report_rows *rows, const char *const *left_o
 }
 
 void controls_draw_lease(const struct report_rows *rows, struct buf *page) {
-    draw_lease(rows, (const char *const[]){NULL}, page);
+    draw_lease(rows, (const char *const[]){NULL}, true, page);
+}
+
+/* The item of a transfer is `dead` and dismissed also while the transfer rests. */
+void controls_draw_lease_of_transfer(const struct report_rows *rows, struct buf *page) {
+    draw_lease(rows, (const char *const[]){"id", "state", "condition", "dismissed_at", NULL}, false, page);
 }
 
 /* A lease is `free` while its period is blocked, and counts attempts anew in each generation. */
 void controls_draw_lease_of_period(const struct report_rows *rows, struct buf *page) {
     static const char *const told[] = {"id",       "state", "condition", "attempt",       "ended_at", "job",
                                        "progress", "cause", "choices",   "error_summary", NULL};
-    draw_lease(rows, told, page);
+    draw_lease(rows, told, true, page);
 }
 
 static void append_job_button(struct buf *page, const char *action, const char *label, const struct report *report,

@@ -2,33 +2,13 @@
 #include "coordinator/console/grid.h"
 
 #include "coordinator/console/html.h"
+#include "coordinator/console/period_state.h"
 #include "coordinator/console/rows.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 enum { STEP = 12, LEFT = 26, TOP = 14, YEAR_SIZE = 4 };
-
-/* The mark tells the state without its color. */
-static const struct {
-    const char *name, *mark;
-} states[] = {{"finished", ""},
-              {"running", "▸"},
-              {"due", ""},
-              {"open", ""},
-              {"closed", "–"},
-              {"owed", "!"},
-              {"unfinished", "!"},
-              {"late_change", "~"},
-              {"refused", "!"},
-              {"blocked", "×"},
-              {"cancelled", "×"},
-              {"failed", "×"},
-              {"sending", "▸"},
-              {"doubted", "?"},
-              {"needs_operator", "!"},
-              {"awaiting_approval", "…"}};
-enum { STATES = sizeof states / sizeof *states };
 
 struct cell {
     const char *id, *period, *state, *mark;
@@ -44,27 +24,19 @@ static bool has_year(const char *period) {
     return strspn(period, "0123456789") >= YEAR_SIZE;
 }
 
-void grid_read_period(const struct report_rows *periods, size_t row, const char **ret_values) {
-    report_read(periods, row, ret_values);
-    const char **state = &ret_values[rows_column(periods->report, "state")];
-    if (strcmp(*state, "sending") == 0 && ret_values[rows_column(periods->report, "needs_operator")] != NULL)
-        *state = "needs_operator";
-}
-
 static struct cell read_cell(const struct report_rows *periods, size_t row) {
     const char *values[OUTPUT_COLUMNS_MAX];
     const struct report *report = periods->report;
-    grid_read_period(periods, row, values);
+    const struct period_state *state = period_state_read(periods, row, values);
     struct cell cell = {values[rows_column(report, "id")],
                         values[rows_column(report, "period")],
-                        values[rows_column(report, "state")],
-                        "",
+                        state->name,
+                        state->mark,
                         values[rows_column(report, "start_overs")] != NULL,
                         0,
                         0};
-    for (size_t i = 0; i < STATES; i++)
-        if (strcmp(states[i].name, cell.state) == 0)
-            cell.mark = cell.is_redone && states[i].mark[0] == '\0' ? "•" : states[i].mark;
+    if (cell.is_redone && cell.mark[0] == '\0')
+        cell.mark = "•";
     size_t size = strlen(cell.period);
     size_t dash = size == strlen("2026-06-01") && cell.period[YEAR_SIZE] == '-' && cell.period[YEAR_SIZE + 3] == '-';
     if (!has_year(cell.period) || (dash == 0 && size != strlen("20260601")))
@@ -113,18 +85,18 @@ static void append_name(const struct cell *cell, struct buf *page) {
 }
 
 static void append_legend(const struct report_rows *periods, struct buf *page) {
-    size_t counts[STATES] = {0}, redone = 0;
+    size_t counts[PERIOD_STATES] = {0}, redone = 0;
     for (size_t row = 0; row < periods->count; row++) {
         struct cell cell = read_cell(periods, row);
         redone += cell.is_redone;
-        for (size_t i = 0; i < STATES; i++)
-            counts[i] += strcmp(states[i].name, cell.state) == 0;
+        for (size_t i = 0; i < PERIOD_STATES; i++)
+            counts[i] += strcmp(period_states[i].name, cell.state) == 0;
     }
     buf_append_text(page, "<ul class=\"legend\">");
-    for (size_t i = 0; i < STATES; i++)
+    for (size_t i = 0; i < PERIOD_STATES; i++)
         if (counts[i] > 0)
-            buf_appendf(page, "<li><i class=\"is-%s\">%s</i> %zu %s</li>", states[i].name, states[i].mark, counts[i],
-                        states[i].name);
+            buf_appendf(page, "<li><i class=\"is-%s\">%s</i> %zu %s</li>", period_states[i].name, period_states[i].mark, counts[i],
+                        period_states[i].name);
     if (redone > 0)
         buf_appendf(page, "<li><i class=\"is-finished\">•</i> %zu started over</li>", redone);
     buf_append_text(page, "</ul>");

@@ -5,9 +5,6 @@
 #include "common/buf.h"
 #include "coordinator/report/report.h"
 
-/* As report_read, but a period whose transfers wait for an operator has the state needs_operator. */
-void grid_read_period(const struct report_rows *periods, size_t row, const char **ret_values);
-
 /* Rows of report_periods. Days get a block for each year with a line for each month; other names are written out. */
 void grid_draw(const struct report_rows *periods, struct buf *page);
 

@@ -2,11 +2,11 @@
 #include "coordinator/console/job.h"
 
 #include "common/log.h"
-#include "coordinator/console/controls.h"
 #include "coordinator/console/grid.h"
 #include "coordinator/console/html.h"
+#include "coordinator/console/period_state.h"
+#include "coordinator/console/period_transfers.h"
 #include "coordinator/console/rows.h"
-#include "coordinator/report/transfer_states.h"
 #include "coordinator/report/text.h"
 
 #include <math.h>
@@ -19,8 +19,6 @@ enum {
     PLOTS = 6,
     TABLE_PERIODS = 14,
     OPEN_PERIODS = 5,
-    RELEASED_PERIODS = 3,
-    LISTED_TRANSFERS = 20,
 };
 
 static const struct output_column job_columns[] = {
@@ -123,7 +121,7 @@ static void append_table(const struct report_rows *periods, const size_t *rows, 
     rows_append_heads(page, report, filled);
     buf_append_text(page, "</tr></thead><tbody>");
     for (size_t i = 0; i < count; i++) {
-        grid_read_period(periods, rows[i], values);
+        period_state_read(periods, rows[i], values);
         buf_append_text(page, "<tr>");
         rows_append_cells(page, report, filled, values);
         buf_append_text(page, "</tr>");
@@ -151,104 +149,16 @@ static void append_open(const struct report_rows *periods, struct buf *page) {
     buf_append_text(page, "</section>");
 }
 
-/* The rows are in the order of their states. Amounts are the application's data, so they need the token. */
-static void append_open_transfers(const struct report_rows *left, const char *period, struct buf *page) {
-    const char *values[TRANSFER_COLUMNS], *heading = NULL;
-    const struct output_column *columns = left->report->columns;
-    for (size_t row = 0; row < left->count; row++) {
-        report_read(left, row, values);
-        if (heading != transfer_state_find(values[TRANSFER_STATE])->heading) {
-            buf_append_text(page, heading != NULL ? "</tbody></table><h3>" : "<h3>");
-            html_append(page, period);
-            heading = transfer_state_find(values[TRANSFER_STATE])->heading;
-            buf_appendf(page, ": %s</h3><table><tbody>", heading);
-        }
-        buf_append_text(page, "<tr><td data-name=\"TRANSFER\">");
-        html_append_lease(page, values[TRANSFER_ID]);
-        buf_append_text(page, "</td><td data-name=\"SINCE\">");
-        if (values[TRANSFER_SINCE] != NULL)
-            rows_append_cell(page, &columns[TRANSFER_SINCE], values[TRANSFER_SINCE]);
-        buf_append_text(page, "</td><td class=\"number\" data-name=\"AMOUNT\">");
-        controls_append_amount(values[TRANSFER_ID], page);
-        buf_append_text(page, "</td></tr>");
-    }
-    buf_appendf(page,
-                "</tbody></table><p class=\"quiet\"><code>leasectl transfer ls RUN</code> "
-                "lists %seach amount and receipt.</p>",
-                left->is_cut ? "the others, and " : "");
-}
-
-/* The total stands before the counts, and the counts that need an operator stand together. */
-static void append_counts(const struct report_rows *counts, struct buf *page) {
-    static const struct {
-        const char *name;
-        bool needs_operator;
-    } shown[] = {{"amount", false},   {"sent", false},    {"waiting", false}, {"held", false},
-                 {"withheld", false}, {"refused", true},  {"returned", true}, {"undecided", true},
-                 {"failed", true},    {"dropped", false}, {"purged", false}};
-    const struct report *report = counts->report;
-    const char *values[OUTPUT_COLUMNS_MAX];
-    bool only_period[OUTPUT_COLUMNS_MAX] = {false};
-    only_period[rows_column(report, "period")] = true;
-    buf_append_text(page, "<table><thead><tr>");
-    rows_append_heads(page, report, only_period);
-    for (size_t i = 0; i < sizeof shown / sizeof *shown; i++)
-        buf_appendf(page, "<th scope=\"col\" class=\"number\">%s</th>",
-                    report->columns[rows_column(report, shown[i].name)].title);
-    buf_append_text(page, "</tr></thead><tbody>");
-    for (size_t row = 0; row < counts->count; row++) {
-        report_read(counts, row, values);
-        buf_append_text(page, "<tr>");
-        rows_append_cells(page, report, only_period, values);
-        for (size_t i = 0; i < sizeof shown / sizeof *shown; i++) {
-            size_t column = rows_column(report, shown[i].name);
-            const char *value = values[column] != NULL ? values[column] : "";
-            bool is_marked = shown[i].needs_operator && strcmp(value, "0") != 0;
-            buf_appendf(page, "<td data-name=\"%s\" class=\"number%s\">", report->columns[column].title,
-                        is_marked ? " needs_operator" : "");
-            html_append(page, value);
-            buf_append_text(page, "</td>");
-        }
-        buf_append_text(page, "</tr>");
-    }
-    buf_append_text(page, "</tbody></table>");
-}
-
-/* For a release: the counts of its last periods, and the open transfers of the oldest that are still being sent. */
 static void append_transfers(struct console *console, const struct report_rows *periods, const char *kind,
-                             const char *job, struct buf *page) {
-    const char *values[OUTPUT_COLUMNS_MAX];
-    struct report_rows counts = {0};
-    struct error error;
-    bool is_ok = console_ask(console, &report_transfer_counts, REPORT_SHORT, (const char *const[]){kind, job},
-                             RELEASED_PERIODS, &counts, &error);
-    if (is_ok && counts.count == 0) {
-        report_release(&counts);
-        return;
-    }
-    buf_append_text(page, "<section id=\"transfers\"><h2>Transfers</h2>");
-    if (is_ok)
-        append_counts(&counts, page);
-    for (size_t row = 0, shown = 0; is_ok && row < periods->count && shown < RELEASED_PERIODS; row++) {
-        struct report_rows left = {0};
+                             const char *job, struct http_reply *reply) {
+    const char *values[OUTPUT_COLUMNS_MAX], *open[PERIOD_TRANSFERS_OPEN_MAX + 1] = {NULL};
+    for (size_t row = 0, count = 0; row < periods->count && count < PERIOD_TRANSFERS_OPEN_MAX; row++) {
         report_read(periods, row, values);
-        if (strcmp(values[rows_column(periods->report, "state")], "sending") != 0)
-            continue;
-        shown++;
-        is_ok = console_ask(console, &report_transfers, REPORT_SHORT,
-                            (const char *const[]){kind, values[rows_column(periods->report, "lease")], "unpaid"},
-                            LISTED_TRANSFERS, &left, &error);
-        if (is_ok && left.count > 0)
-            append_open_transfers(&left, values[rows_column(periods->report, "period")], page);
-        report_release(&left);
+        if (strcmp(values[rows_column(periods->report, "state")], "sending") == 0 ||
+            values[rows_column(periods->report, "needs_operator")] != NULL)
+            open[count++] = values[rows_column(periods->report, "lease")];
     }
-    if (!is_ok) {
-        buf_append_text(page, "<p class=\"nothing\">They could not be read: ");
-        html_append(page, error.message);
-        buf_append_text(page, "</p>");
-    }
-    buf_append_text(page, "</section>");
-    report_release(&counts);
+    period_transfers_append(console, kind, job, open, reply);
 }
 
 static void append_latest(const struct report_rows *periods, const char *kind, const char *job, struct buf *page) {
@@ -318,6 +228,7 @@ void job_append_page(struct console *console, const char *kind, const char *job,
         rows_draw_upright(&about, page);
         buf_append_text(page, "<p class=\"nothing\">No period has begun or is due.</p>");
     } else {
+        period_state_append(&periods, page);
         rows_draw_upright(&about, page);
         grid_draw(&periods, page);
         if (periods.is_cut)
@@ -325,7 +236,7 @@ void job_append_page(struct console *console, const char *kind, const char *job,
         else if (recent == NULL && periods.count >= RECENT_PERIODS)
             append_history_link(kind, job, page);
         append_open(&periods, page);
-        append_transfers(console, &periods, kind, job, page);
+        append_transfers(console, &periods, kind, job, reply);
         append_plots(&figures, page);
         append_latest(&latest, kind, job, page);
     }

@@ -25,6 +25,10 @@ static const struct output_column late_job_columns[JOB_COLUMNS] = {
 static const struct report report_late_jobs = {
     .name = "late_jobs", .columns = late_job_columns, .column_count = JOB_COLUMNS};
 
+static const struct output_column approval_column = {.name = "id"};
+static const struct report report_awaited_approvals = {
+    .name = "awaited_approvals", .columns = &approval_column, .column_count = 1};
+
 struct answer {
     struct report_rows rows;
     struct error error;
@@ -101,7 +105,23 @@ static void append_job(const char *const *values, struct buf *page) {
     buf_release(&name);
 }
 
-static void append_jobs(const struct answer *jobs, const struct answer *stuck, struct http_reply *reply) {
+static void append_approvals(struct console *console, struct http_reply *reply) {
+    struct answer approvals;
+    ask(console, &report_awaited_approvals, JOBS_SHOWN, &approvals);
+    if (!approvals.is_known)
+        pages_append_fault(&approvals.error, reply);
+    for (size_t row = 0; row < approvals.rows.count; row++) {
+        const char *id = NULL;
+        report_read(&approvals.rows, row, &id);
+        buf_append_text(&reply->body, "<p class=\"causes\">");
+        html_append_lease(&reply->body, id);
+        buf_append_text(&reply->body, " waits for its approval.</p>");
+    }
+    report_release(&approvals.rows);
+}
+
+static void append_jobs(struct console *console, const struct answer *jobs, const struct answer *stuck,
+                        struct http_reply *reply) {
     if (!jobs->is_known) {
         append_unknown("jobs", "Jobs", &jobs->error, reply);
         return;
@@ -123,7 +143,9 @@ static void append_jobs(const struct answer *jobs, const struct answer *stuck, s
         report_read(&jobs->rows, row, values);
         append_job(values, page);
     }
-    buf_appendf(page, "</ul><p class=\"quiet\">%s<a href=\"/jobs\">All jobs</a></p></section>",
+    buf_append_text(page, "</ul>");
+    append_approvals(console, reply);
+    buf_appendf(page, "<p class=\"quiet\">%s<a href=\"/jobs\">All jobs</a></p></section>",
                 jobs->rows.is_cut ? "These have waited longest. " : "");
     buf_release(&titles);
     buf_release(&verdict);
@@ -196,7 +218,7 @@ void overview_append_page(struct console *console, struct http_reply *reply) {
     ask(console, &report_line, QUEUED_COUNTED, &line);
     buf_append_text(page, "<div class=\"cards\">");
     append_decisions(console, &stuck, reply);
-    append_jobs(&jobs, &stuck, reply);
+    append_jobs(console, &jobs, &stuck, reply);
     append_queues(console, &kinds, &line, &stuck, reply);
     buf_append_text(page, "</div>");
     if (stuck.is_known) {

@@ -7,12 +7,14 @@
 #include "coordinator/console/html.h"
 #include "coordinator/console/job.h"
 #include "coordinator/console/overview.h"
+#include "coordinator/console/period_transfers.h"
 #include "coordinator/console/problem_list.h"
 #include "coordinator/console/rows.h"
 #include "coordinator/console/transfer.h"
 
 #include "common/clock.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 enum { SECTIONS_MAX = 4, MANY = 100, JOB_ROWS = 1000 };
@@ -35,6 +37,7 @@ enum {
     PAGE_ASKS = 64,    /* has nothing to tell before its filter is filled in */
     PAGE_ACTS = 128,   /* has the dialog for the buttons of controls.h */
     PAGE_OF_JOB = 256, /* job.h draws it */
+    PAGE_OF_KIND = 512, /* shows the journal entries whose lease is named like their kind */
 };
 
 struct page {
@@ -64,7 +67,11 @@ static const struct page pages[] = {
       {&report_cases, "Cases", "No open cases.", cases_draw, MANY}}},
     {"/jobs", "Jobs", PAGE_IN_MENU | PAGE_FILTERED | PAGE_ACTS, NULL,
      {{&report_jobs, NULL, "No run has failed or is expected.", controls_draw_jobs, JOB_ROWS}}},
-    {"/job", "Job", PAGE_OF_ONE | PAGE_OF_JOB, NULL, {{.report = &report_periods}}},
+    {"/job", "Job", PAGE_OF_ONE | PAGE_OF_JOB | PAGE_ACTS, NULL, {{.report = &report_periods}}},
+    {"/transfers", "Transfers", PAGE_FILTERED, NULL,
+     {{&report_transfers, NULL, "No transfer has that state, except any that are still in the outbox.", rows_draw_table, JOB_ROWS}}},
+    {"/pauses", "Pauses", PAGE_OF_KIND, NULL,
+     {{&report_timeline, NULL, "The journal has no pause of this kind.", rows_draw_table, MANY}}},
     {"/workers",
      "Workers",
      PAGE_IN_MENU | PAGE_FILTERED,
@@ -87,6 +94,11 @@ static const struct section of_period[SECTIONS_MAX] = {
     {&report_attempts, "Attempts", NULL, rows_draw_table, MANY},
     {&report_lease, "Lease", NULL, controls_draw_lease_of_period, 1},
     {&report_timeline, "Timeline", "No journal entries.", history_draw_of_period, MANY}};
+/* The sections of a lease that is a transfer, behind that of transfer.h. */
+static const struct section of_transfer[SECTIONS_MAX] = {
+    {.report = &report_periods},
+    {&report_lease, "Item", NULL, controls_draw_lease_of_transfer, 1},
+    {&report_timeline, "Timeline", "No journal entries.", history_draw_of_period, MANY}};
 enum { PAGES = sizeof pages / sizeof pages[0] };
 
 /* ---- around the contents ---- */
@@ -96,7 +108,7 @@ static void append_menu(const struct page *here, struct buf *page) {
     for (size_t i = 0; i < PAGES; i++)
         if (pages[i].is & PAGE_IN_MENU)
             buf_appendf(page, "<a href=\"%s\"%s>%s</a>", pages[i].path, &pages[i] == here ? " aria-current=\"page\"" : "", pages[i].name);
-    buf_append_text(page, "</nav><span id=\"pulse\" role=\"status\"></span></header>");
+    buf_append_text(page, "</nav><span id=\"pulse\" role=\"status\"></span></header><p id=\"outage\" role=\"alert\"></p>");
 }
 
 /* Of a job's page, `lease` is taken for `job`: a problem's subject does not tell which it is. */
@@ -111,6 +123,9 @@ static void append_title(const struct page *here, const struct http_request *req
         html_append(page, kind);
         buf_append_byte(page, '/');
         html_append(page, lease);
+    } else if ((here->is & PAGE_OF_KIND) && kind != NULL) {
+        buf_appendf(page, "%s of ", here->name);
+        html_append(page, kind);
     } else {
         buf_append_text(page, here->name);
     }
@@ -218,6 +233,32 @@ void pages_append_fault(const struct error *error, struct http_reply *reply) {
     buf_append_text(&reply->body, "</p>");
 }
 
+/* Pages show a lease as KIND/NAME, so a search takes its text for that too. Returns whether that has found any. */
+static bool append_whole_names(struct console *console, const struct page *here, const struct section *section,
+                               const char *const *asked, struct buf *page) {
+    enum { KIND = 0, PREFIX = 5 };
+    const char *slash = asked[PREFIX] != NULL ? strchr(asked[PREFIX], '/') : NULL;
+    if (slash == NULL)
+        return false;
+    const char *parameters[REPORT_PARAMETERS_MAX];
+    char *kind = memory_copy_bytes(asked[PREFIX], (size_t)(slash - asked[PREFIX]));
+    struct report_rows rows = {0};
+    struct error unread; /* The text need not begin with a kind, and the plain search reports any other fault. */
+    memcpy((void *)parameters, (const void *)asked, sizeof parameters);
+    parameters[KIND] = kind;
+    parameters[PREFIX] = slash[1] != '\0' ? slash + 1 : NULL;
+    bool has_found = (asked[KIND] == NULL || strcmp(asked[KIND], kind) == 0) &&
+                     console_ask(console, section->report, REPORT_SHORT, parameters, section->limit, &rows, &unread) && rows.count > 0;
+    if (has_found) {
+        buf_append_text(page, "<section>");
+        append_rows(here, section, &rows, parameters, page);
+        buf_append_text(page, "</section>");
+    }
+    report_release(&rows);
+    free(kind);
+    return has_found;
+}
+
 /* One that cannot be answered leaves the others as they are. False if it was answered, and has no row. */
 static bool append_section(struct console *console, const struct page *here, const struct section *section, struct http_reply *reply) {
     struct buf *page = &reply->body;
@@ -225,9 +266,12 @@ static bool append_section(struct console *console, const struct page *here, con
     struct error error;
     const char *parameters[REPORT_PARAMETERS_MAX];
     console_read_parameters(reply->request, section->report, parameters);
+    if (here->is & PAGE_OF_KIND)
+        parameters[1] = parameters[0];
+    bool has_found = section->report == &report_leases && append_whole_names(console, here, section, parameters, page);
     bool is_answered = console_ask(console, section->report, REPORT_SHORT, parameters, section->limit, &rows, &error);
     bool is_empty = is_answered && rows.count == 0;
-    if (!is_empty || section->nothing != NULL) {
+    if (!is_empty || (section->nothing != NULL && !has_found)) {
         buf_append_text(page, "<section>");
         if (section->heading != NULL)
             buf_appendf(page, "<h2>%s</h2>", section->heading);
@@ -285,10 +329,15 @@ static void append_sections(struct console *console, const struct page *here, st
     const struct section *sections = here->sections;
     for (size_t i = 0; i < SECTIONS_MAX && sections[i].report != NULL && is_asked(here, reply->request); i++) {
         has_any |= is_wanted(&sections[i], reply->request) && append_section(console, here, &sections[i], reply);
-        if (has_any && sections[i].report == &report_periods)
+        if (sections[i].report != &report_periods)
+            continue;
+        const char *kind = http_request_argument(reply->request, "kind"), *name = name_in(here, reply->request);
+        if (has_any) {
+            period_transfers_append(console, kind, name, (const char *const[]){name, NULL}, reply);
             sections = of_period;
-        else if (sections[i].report == &report_periods)
-            transfer_append_section(console, http_request_argument(reply->request, "kind"), name_in(here, reply->request), reply);
+        } else if (transfer_append_section(console, kind, name, reply)) {
+            sections = of_transfer;
+        }
     }
     if (!has_any && (here->is & PAGE_OF_ONE))
         reply->status = 404;

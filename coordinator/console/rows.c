@@ -3,6 +3,7 @@
 
 #include "common/rfc3339.h"
 #include "coordinator/console/html.h"
+#include "coordinator/console/period_state.h"
 #include "coordinator/report/text.h"
 
 #include <assert.h>
@@ -191,7 +192,8 @@ void rows_append_pairs(struct buf *page, const struct report *report, const char
 
 void rows_draw_period(const struct report_rows *rows, struct buf *page) {
     const char *values[OUTPUT_COLUMNS_MAX];
-    report_read(rows, 0, values);
+    period_state_read(rows, 0, values);
+    period_state_append(rows, page);
     buf_append_text(page, "<p>A period of the job ");
     append_value(page, rows->report, rows_column(rows->report, "job"), values);
     buf_append_text(page, ".</p>");

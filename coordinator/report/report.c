@@ -54,7 +54,7 @@ static const struct {
     [REPORT_MOMENT] = {is_moment, "an age such as 2h or a time such as 2026-10-01T08:00:00Z", NULL},
     [REPORT_KIND] = {is_text, "a kind of lease", NULL},
     [REPORT_STATE] = {is_text, "a stored state", "free, ready, held, finished, failed, dead, cancelled"},
-    [REPORT_CONDITION] = {is_text, "a condition", "free, ready, covering, held, lapsed, unfenced, finished, failed, dead, cancelled"},
+    [REPORT_CONDITION] = {is_text, "a condition", "free, ready, covering, held, lapsed, unfenced, finished, failed, dead, resting, cancelled"},
     [REPORT_LETTER_STATE] = {is_text, "a dead letter state", "open, replayed, dropped"},
 };
 

@@ -454,6 +454,7 @@ static const struct output_column periods_columns[] = {
     {"doubts_dismissed_by", "DISMISSED BY", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
     {"accepted", "ACCEPTED", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
     {"needs_operator", "NEEDS OPERATOR", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
+    {"dropped", "DROPPED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
 };
 
 const struct report report_periods = {

@@ -130,6 +130,19 @@ void text_append_escaped(struct buf *buf, const char *bytes, size_t size) {
     }
 }
 
+bool text_is_blank(const char *text) {
+    enum { NO_BREAK_SPACE = 0xA0, EN_QUAD = 0x2000, ZERO_WIDTH_SPACE = 0x200B, IDEOGRAPHIC_SPACE = 0x3000, HANGUL_FILLER = 0x3164 };
+    for (size_t length = 0; *text != '\0'; text += length) {
+        uint32_t point = 0;
+        length = decode_point((const unsigned char *)text, strlen(text), &point);
+        bool is_space = point <= ' ' || point == NO_BREAK_SPACE || (point >= EN_QUAD && point <= ZERO_WIDTH_SPACE) ||
+                        point == IDEOGRAPHIC_SPACE || point == HANGUL_FILLER;
+        if (length == 0 || !is_space)
+            return false;
+    }
+    return true;
+}
+
 bool text_is_utf8(const void *bytes, size_t size) {
     const unsigned char *at = bytes;
     for (size_t i = 0, length = 0; i < size; i += length) {

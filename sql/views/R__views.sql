@@ -40,7 +40,8 @@ CREATE OR REPLACE VIEW lease.leases AS
          l.holder, l.claim_id, l.fence, l.since, l.lease_until,
          floor(extract(epoch FROM l.lease_until - statement_timestamp()) * 1000)::bigint AS remaining_ms,
          l.attempt, l.step, coalesce(l.covered, 0) AS resources_covered, l.ready_at, l.overtaken, l.ended_at, l.check_at, l.guarded,
-         coalesce(l.generation, 1) AS generation, l.items, l.dismissed_at
+         coalesce(l.generation, 1) AS generation, l.items, l.dismissed_at,
+         (l.state = 'dead' AND (l.health).code IN ('withheld', 'held', 'waiting')) IS TRUE AS is_resting   -- a transfer that goes on by itself
     FROM lease.lease l;
 
 -- Items that are or were in a bundle. bundle and state are NULL once an item has its own lease.

@@ -34,7 +34,12 @@ CREATE OR REPLACE VIEW lease.periods AS
          coalesce(p.command, CASE WHEN k.is_late THEN 'leasectl jobs --kind ' || k.kind END) AS command, a.cause COLLATE "default",
          CASE WHEN p.problem <> 'owed' OR p.waits_for IS NULL THEN a.choices END AS choices,
          h.result ->> 'seal' AS seal, h.result -> 'doubts' AS doubts, h.doubts_dismissed_by, h.result -> 'accepted' AS accepted,
-         nullif(s.needs_operator, 0) AS needs_operator
+         nullif(s.needs_operator, 0) AS needs_operator,
+         CASE WHEN h.result ? 'transfers' THEN (
+           SELECT nullif(count(*), 0)
+             FROM unnest('{dead,cancelled}'::text[]) i (state),
+                  lease.transfers_in(h.result #>> '{transfers,kind}', h.result #>> '{transfers,prefix}', i.state, NULL) t
+            WHERE t.state = 'dropped' AND t.is_owed) END AS dropped
     FROM (SELECT kind, lease, job, min(due_at) AS due_at, bool_or(is_late) AS is_late, min(waits_for) AS waits_for
             FROM (SELECT kind, lease, job, due_at, is_late AND NOT EXISTS (   -- unless an approval is awaited in time
                            SELECT FROM lease.period_report r WHERE r.lease = coalesce(o.waits_for, o.lease) AND r.kind = o.kind

@@ -61,6 +61,15 @@ def test_dismissed_transfer__is_listed_again_only_if_it_has_changed(lane, state,
     assert lane.query("SELECT state FROM lease.transfers") == [(state if change else "dropped",)]
 
 
+def test_retry__passes_no_dismissal_that_its_author_has_not_seen(lane):
+    forward(lane)
+    attempt(lane, "fail", {"state": "refused", "amount": "70", "payment": 1}, code="refused")
+    seen = lane.value("SELECT lease.utc(ended_at) FROM lease.leases")
+    assert lane.outcomes(command(KIND, "dismiss", NAME), at=1) == "dismissed"
+    assert operate(lane, "retry", seen=seen) == "out_of_step"
+    assert operate(lane, "retry", seen=lane.value("SELECT lease.utc(dismissed_at) FROM lease.leases")) == "retried"
+
+
 def test_payment_by_hand__is_remembered_while_the_item_is_open(lane):
     forward(lane)
     record = {"state": "confirmed", "amount": "50", "payment": 1, "verdict": "paid_elsewhere"}

@@ -56,6 +56,7 @@ const struct cli_command command_jobs = {
         "has finished, and its watched rows have changed since. A job has a row for each such period, and one of its\n"
         "own until it is retired. That is `blocked` or `owed` if a period is, and `unprotected` if the job uses a\n"
         "table that nothing protects. It is `unknown_zone` if the coordinator's PostgreSQL lacks the job's time zone.\n"
+        "A release whose transfers do not get through has the code of that problem, such as `transfer_refused`.\n"
         "Of a job's late periods that have not begun, the oldest 31 are listed.\n"
         "\n"
         "With JOB or KIND/JOB, it lists that job's last periods, with their durations, row counts and totals. With\n"

@@ -5,7 +5,7 @@
 static const struct argument_option options[] = {
     {"kind", 'k', "KIND", "only this kind"},
     {"state", 's', "STATE", "only this stored state: free, ready, held, finished, failed, dead, cancelled"},
-    {"condition", 'c', "CONDITION", "only this current condition: a state, or covering, lapsed or unfenced"},
+    {"condition", 'c', "CONDITION", "only this current condition: a state, or covering, lapsed, unfenced or resting"},
     {"holder", 0, "NAME", "only leases with this current or last holder"},
     {"prefix", 0, "TEXT", "only names that start with this text, including items in bundles"},
     {"expiring", 'e', "DURATION", "only leases that expire within this time, soonest first"},

@@ -4,6 +4,7 @@
 #include "common/lease.h"
 #include "coordinator/compose/compose.h"
 #include "common/event_text.h"
+#include "coordinator/report/text.h"
 
 #include <string.h>
 
@@ -12,7 +13,7 @@ enum { WAIT_MS = 10000 };
 bool word_read_who(const struct arguments *arguments, const char **ret_actor, const char **ret_reason, struct error *error) {
     *ret_actor = arguments_text(arguments, "actor");
     *ret_reason = arguments_text(arguments, "reason");
-    return (*ret_actor != NULL && *ret_reason != NULL && **ret_actor != '\0' && **ret_reason != '\0') ||
+    return (*ret_actor != NULL && *ret_reason != NULL && !text_is_blank(*ret_actor) && !text_is_blank(*ret_reason)) ||
            error_set(error, ERROR_REJECT, "usage", "--actor and --reason are required; both are recorded in the journal");
 }
 

@@ -53,17 +53,17 @@ async function count(message = "") {
 /** @param {DOMStringMap} button */
 function titleOf({ kind, lease, state, prefix }) {
   if (state) return `All ${state} leases of ${kind}${prefix ? ` that start with ${prefix}` : ""}`;
-  if (lease) return `${kind}/${lease}`;
-  return location.pathname === "/lease" ? document.querySelector("h1").textContent : kind;
+  return lease ? `${kind}/${lease}` : kind;
 }
 
 /** @param {DOMStringMap} button */
 function open({ action, finding, seen, ...subject }) {
   const lease = new URLSearchParams(location.search).get("lease"); // the page's table shortens long names
-  const query = new URLSearchParams(lease === null ? subject : { ...subject, lease });
+  if (lease !== null && action !== "pause") subject.lease ??= lease;
+  const query = new URLSearchParams(subject);
   current = { action, query, isBulk: query.has("state"), shown: { what: finding, seen } };
   [submit.textContent, part("effect").textContent] = ACTIONS[action];
-  if (seen) part("effect").textContent = DISMISS_SEEN;
+  if (seen && action === "dismiss") part("effect").textContent = DISMISS_SEEN;
   part("title").textContent = titleOf(subject);
   part("who").hidden = part("who").disabled = action === "payload";
   form.reason.value = "";

@@ -4,6 +4,7 @@
 const FRESH_MS = 5000;   // pages that follow the clock
 const PAUSE_MS = 1000;   // between two renewals of the live page
 const AGAIN_MS = 5000;   // until a source that was given up is asked for anew
+const ANSWER_MS = 15000; // until a coordinator that does not answer counts as unavailable
 const SETTLE_MS = 600;   // longer than a key is held before it repeats
 const STILL = 'refresh paused while in use';
 
@@ -30,7 +31,7 @@ const showButtons = () => document.querySelectorAll('button[data-kind], button.c
 
 // What a proxy answers in the coordinator's place has no such part; a page that says "not found" or "not now" has.
 async function fetchMain() {
-  const answer = await fetch(location.href);
+  const answer = await fetch(location.href, {signal: AbortSignal.timeout(ANSWER_MS)});
   if (answer.status === 401)   // the token was replaced
     location.reload();
   const main = new DOMParser().parseFromString(await answer.text(), 'text/html').querySelector('main[data-fresh]');
@@ -39,32 +40,46 @@ async function fetchMain() {
   return main;
 }
 
+// What was typed into the filter stays, and so does each scroll position.
+function draw(main) {
+  const old = $('main'), filters = old.querySelector('form.filters'), [left, top] = [scrollX, scrollY];
+  const shifts = [...old.querySelectorAll('section')].map(section => section.scrollLeft);
+  if (filters)
+    main.querySelector('form.filters')?.replaceWith(filters);
+  old.replaceWith(main);
+  showButtons();
+  main.querySelectorAll('section').forEach((section, index) => { section.scrollLeft = shifts[index] ?? 0; });
+  scrollTo(left, top);
+}
+
+// A page in use is asked for too, because it must not look well while the coordinator is gone.
 async function renew() {
   isOwed = true;
   if (document.hidden)
     return;
-  if (isInUse())
-    return say(STILL);
   isOwed = false;   // what comes while the answer is on its way is owed anew
   try {
     const main = await fetchMain();
+    $('outage').textContent = '';
     if (!isInUse()) {
-      $('main').replaceWith(main);
-      showButtons();
+      draw(main);
       return say(usual);
     }
     say(STILL);
   } catch {
     say('the coordinator is unavailable');
+    $('outage').textContent ||= 'The coordinator does not answer. What this page shows is old, and may be wrong.';
   }
   isOwed = true;
 }
 
 async function keepFresh(isLive) {
-  for (;;) {
+  for (let askedAt = Date.now(); ;) {
     await pause(isLive ? PAUSE_MS : FRESH_MS);
-    if (!isLive || isOwed)
+    if (!isLive || isOwed || Date.now() - askedAt > FRESH_MS) {
+      askedAt = Date.now();
       await renew();
+    }
   }
 }
 
@@ -206,7 +221,7 @@ async function copy(button) {
 document.addEventListener('click', event => {
   if (event.target.matches('button.copy'))
     copy(event.target);
-  const button = event.target.closest('button[data-lease]');
+  const button = event.target.closest('button[data-lease]:not([data-action])');
   if (button)
     open(button);
 });

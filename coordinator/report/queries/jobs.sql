@@ -3,16 +3,21 @@
 WITH problem AS MATERIALIZED (
   SELECT DISTINCT ON (kind, lease) kind, lease, job, problem, since, cause, command, remedy, waits_for, code FROM lease.run_problems
    WHERE problem IN ('unfinished', 'blocked', 'owed', 'doubted', 'late_change', 'unprotected', 'unknown_zone') ORDER BY kind, lease, problem, code),
+stopped AS MATERIALIZED (   -- the oldest period of each release whose transfers do not get through
+  SELECT DISTINCT ON (kind, job) kind, job AS lease, problem,
+         format('the transfers of %s do not get through: see ''leasectl stuck''', substr(lease, length(job) + 2)) AS cause
+    FROM lease.release_problems ORDER BY kind, job, since),
 known AS (
   SELECT kind, lease, coalesce(j.job, r.job, c.job, CASE WHEN p.problem <> 'unfinished' THEN p.job END) AS job,
          CASE WHEN j.is_overdue THEN 'overdue' WHEN p.problem <> 'unfinished' THEN p.problem WHEN j.failures > 0 THEN 'failed'
               WHEN r.cause IS NOT NULL THEN 'refused'
-              ELSE coalesce(p.problem, CASE WHEN c.job IS NOT NULL THEN held_up.problem END, 'ok') END AS health,
+              ELSE coalesce(p.problem, CASE WHEN c.job IS NOT NULL THEN held_up.problem END, stopped.problem, 'ok') END AS health,
          lease = coalesce(j.job, c.job) OR p.problem = 'unprotected' AS is_job, coalesce(j.succeeded_at, c.succeeded_at) AS succeeded_at,
          j.expect_every_ms, j.due_at, j.failures, j.failed_at, j.progress, j.code, r.cause AS refusal, p.cause, p.command, p.code AS finding,
          CASE WHEN p.problem <> 'unknown_zone' THEN p.since END AS since,   -- which no dismissal ends
          CASE WHEN p.problem <> 'unfinished' THEN p.remedy END AS remedy, p.waits_for, j.is_overdue IS TRUE AS is_overdue,
-         (j.failures > 0 OR r.cause IS NOT NULL OR p.problem IS NOT NULL) IS TRUE AS has_problem
+         (j.failures > 0 OR r.cause IS NOT NULL OR p.problem IS NOT NULL OR stopped.problem IS NOT NULL) IS TRUE AS has_problem,
+         stopped.cause AS stoppage
     FROM (SELECT * FROM lease.jobs WHERE (kind, lease) NOT IN (SELECT kind, lease FROM lease.awaited_approvals)) AS j
     FULL JOIN lease.refused_starts AS r USING (kind, lease)
     FULL JOIN (SELECT kind, job AS lease, job, k.succeeded_at FROM lease.calendars AS x FULL JOIN lease.known_jobs AS k USING (kind, job)
@@ -20,6 +25,7 @@ known AS (
     FULL JOIN problem AS p USING (kind, lease)
     LEFT JOIN (SELECT kind, job AS lease, min(problem) AS problem FROM problem WHERE problem IN ('blocked', 'owed') GROUP BY 1, 2) AS held_up
          USING (kind, lease)
+    LEFT JOIN stopped USING (kind, lease)
    WHERE $1::text IS NULL OR kind = $1),
 shown AS (
   SELECT *, row_number() OVER (ORDER BY is_overdue DESC, has_problem DESC, of_job, kind, lease) AS place
@@ -35,8 +41,8 @@ SELECT kind || '/' || lease,
        to_char(due_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        coalesce(failures, 0),
        to_char(failed_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
-       coalesce(lease.advice_text(cause, command, a.choices), a.error),
-       CASE WHEN remedy IS NULL THEN a.error ELSE cause END,
+       coalesce(lease.advice_text(cause, command, a.choices), a.error, stoppage),
+       CASE WHEN remedy IS NULL THEN coalesce(a.error, stoppage) ELSE cause END,
        job,
        progress,
        code,

@@ -4,7 +4,7 @@ SELECT l.kind || '/' || l.name,
        l.kind,
        l.name,
        l.state,
-       l.condition,
+       CASE WHEN l.is_resting THEN 'resting' ELSE l.condition END,
        l.holder,
        l.fence,
        l.claim_id,
@@ -17,7 +17,7 @@ SELECT l.kind || '/' || l.name,
        to_char(l.ready_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        CASE WHEN l.overtaken THEN 'true' ELSE 'false' END,
        to_char(l.ended_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
-       to_char(l.dismissed_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
+       CASE WHEN NOT l.is_resting THEN to_char(l.dismissed_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"') END,
        CASE WHEN l.state IN ('dead', 'failed') THEN
          (SELECT e.error FROM lease.errors AS e WHERE e.lease = l.name AND e.kind = l.kind ORDER BY e.number DESC LIMIT 1) END
   FROM unnest(ARRAY['free', 'ready', 'held', 'finished', 'failed', 'dead', 'cancelled']) AS s (state)
@@ -42,9 +42,10 @@ SELECT l.kind || '/' || l.name,
                   AND ($7::text IS NULL OR k.kind >= split_part($7, '/', 1) COLLATE "C")
                   AND s.state IN ('ready', 'held', 'finished')) AS q
         -- A state that was asked for is repeated here, so that the planner knows how rare it is.
-        WHERE q.state = coalesce($2::text, CASE WHEN $3::text IN ('held', 'covering', 'lapsed', 'unfenced') THEN 'held' ELSE $3 END, s.state)
+        WHERE q.state = coalesce($2::text, CASE WHEN $3::text IN ('held', 'covering', 'lapsed', 'unfenced') THEN 'held'
+                                                WHEN $3 = 'resting' THEN 'dead' ELSE $3 END, s.state)
           AND ($1::text IS NULL OR q.kind = $1)
-          AND ($3::text IS NULL OR q.condition = $3)
+          AND ($3::text IS NULL OR CASE WHEN q.is_resting THEN 'resting' ELSE q.condition END = $3)
           AND ($4::text IS NULL OR q.holder = $4)
           AND ($6::text IS NULL OR q.name >= $6 AND q.name < $6 || chr(1114111))
           AND ($7::text IS NULL OR (q.kind, q.name) > (split_part($7, '/', 1), substr($7, strpos($7, '/') + 1)))
@@ -54,7 +55,7 @@ SELECT l.kind || '/' || l.name,
         ORDER BY CASE WHEN $5::text IS NOT NULL THEN q.lease_until END, q.kind, q.name
         LIMIT $8::bigint) AS l
  WHERE ($2::text IS NULL OR s.state = $2)
-   AND ($3::text IS NULL OR s.state = CASE WHEN $3 IN ('held', 'covering', 'lapsed', 'unfenced') THEN 'held' ELSE $3 END)
+   AND ($3::text IS NULL OR s.state = CASE WHEN $3 IN ('held', 'covering', 'lapsed', 'unfenced') THEN 'held' WHEN $3 = 'resting' THEN 'dead' ELSE $3 END)
    AND ($5::text IS NULL OR s.state = 'held')
  ORDER BY CASE WHEN $5::text IS NOT NULL THEN l.lease_until END, l.kind, l.name
  LIMIT $8::bigint

@@ -10,7 +10,7 @@ SELECT kind || '/' || lease, kind, lease, job, period, state, attempts, nullif(s
        floor(extract(epoch FROM duration) * 1000)::bigint, version,
        lease.figures_text(rows), rows, lease.figures_text(totals), totals, holder, progress, advice, command,
        coalesce(cause, 'an operator must decide ' || needs_operator || ' of its transfers: see ''leasectl stuck'''), choices,
-       seal, doubts, doubts_dismissed_by, accepted, needs_operator
+       seal, doubts, doubts_dismissed_by, accepted, needs_operator, dropped
   FROM (SELECT * FROM lease.periods
          WHERE ($1::text IS NULL OR kind = $1) AND job = coalesce($2::text, split_part($3::text, '/', 1))
            -- The bound spares most periods of a long backlog the search in the array. The empty text keeps it from an index.

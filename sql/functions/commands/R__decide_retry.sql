@@ -9,6 +9,11 @@ RETURNS lease.decision LANGUAGE plpgsql AS $$
 DECLARE
   r lease.result := lease.unapplied(l, c, 'out_of_step');
 BEGIN
+  -- A retry ends a stop, so it must not pass one that its author has not seen.
+  IF c.seen IS NOT NULL AND c.seen IS DISTINCT FROM lease.utc(coalesce(l.dismissed_at, l.ended_at)) THEN
+    r.reason := 'unseen';
+    RETURN (l, r);
+  END IF;
   IF c.code IS NOT NULL THEN
     IF (l.health).job IS NULL OR coalesce((l.health).code, '') NOT IN ('basis_changed', 'must_keep') OR c.start_over THEN
       r.reason := 'nothing_to_accept';

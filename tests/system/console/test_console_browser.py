@@ -336,7 +336,7 @@ def test_a_late_change_is_dismissed_only_as_its_page_has_shown_it(browser, conso
     browser.open(console.url("/jobs?kind=settlement"))
     browser.press_enter_on("[data-action=dismiss][data-finding=late_rows]")
     report(2)
-    confirm_action(browser, "dismiss-unseen", "Nothing was dismissed")
+    confirm_action(browser, "dismiss-unseen", "Nothing was done")
     browser.open(console.url("/jobs?kind=settlement"))
     browser.wait_text("main", "sale 2 is late")
     browser.press_enter_on("[data-action=dismiss][data-finding=late_rows]")

@@ -292,8 +292,9 @@ def test_a_live_grant_is_not_resolved(console):
 
 
 def test_a_word_that_lacks_something_is_not_taken(console):
-    answer = console.resolve("f3", actor="")
+    answer = console.resolve("f3", actor="a\tb")
     assert answer.status == 400 and answer.json["answer"]["field"] == "actor"
+    assert console.resolve("f3", actor=" ").json["error"] == "missing"
     assert console.resolve("none").status == 404
     assert console.ask("/api/v1/resolve", "POST", {"Authorization": "Bearer correct horse battery staple"}, "{", kind="cleanup", lease="f3").status == 400
     assert console.ask("/api/v1/resolve", "POST", {}, "x" * 9000).status == 413

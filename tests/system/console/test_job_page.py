@@ -7,7 +7,6 @@ import os
 import pathlib
 import random
 import re
-import urllib.parse
 
 import jsonschema
 import pytest
@@ -16,6 +15,7 @@ import harness
 import rules
 from browser import NARROW, WIDE, Browser
 from console import Console
+from console_walk import walk
 from fixtures import folder_of
 from leasectl import small_topics
 from stage import Stage
@@ -244,27 +244,8 @@ def test_overview__counts_a_release_whose_transfers_have_stopped_as_in_trouble(b
 
 
 def test_every_kind_of_link__leads_to_a_page(browser, console):
-    """A kind is a link's page, its place there, its target's path and parameters, and the state that it shows."""
-    links = """return [...document.querySelectorAll('a[href]:not(.skip)')].map(link => [
-        link.getAttribute('href'),
-        link.closest('header') ? 'menu' : [location.pathname, link.closest('td')?.dataset.name,
-          link.getAttribute('class'), link.closest('.group, .card')?.id,
-          link.closest('tr')?.querySelector('.word.problem, .word.state, .word.health, .word.event')?.className,
-          decodeURIComponent(link.getAttribute('href')).includes('<')].join()])"""
     browser.look(NARROW)
-    waiting, kinds, paths = ["/"], set(), set()
-    while waiting:
-        path = waiting.pop()
-        assert console.ask(path.split("#")[0]).status == 200, path
-        browser.open(console.url(path))
-        assert browser.complaints() == [] and not browser.all("main img, .fault"), path
-        for address, place in browser.run(links):
-            target = urllib.parse.urlsplit(address)
-            kind = (place, target.path, *urllib.parse.parse_qs(target.query))
-            if kind not in kinds and address not in paths:
-                waiting.append(address)
-                paths.add(address)
-            kinds.add(kind)
+    paths, kinds = walk(browser, console)
     blocked = "/lease?kind=settlement&lease=fees%2F2026-05"
     assert {JOB, "/lease?kind=settlement&lease=fees", blocked} <= paths and any("before=" in path for path in paths)
     assert {f"is-{state}" for state in ("finished", "closed", "owed", "due")} <= {

@@ -11,6 +11,7 @@ import harness
 import rules
 from browser import WIDE, Browser
 from console import TOKEN, Console
+from console_walk import walk
 from fixtures import folder_of
 from leasectl import small_topics
 from pages import ROOT
@@ -195,3 +196,8 @@ def test_a_dismissed_problem__leaves_the_overview(browser, console, stage):
     assert browser.text("#jobs .verdict").startswith(str(FAILING + 4)) and not browser.all("#late_change")
     if os.environ.get("LEASE_TEST_WRITE"):
         assert browser.driver.save_screenshot(str(ROOT / "docs/overview.png"))
+
+
+def test_every_link_and_dialog__works(browser, console):
+    browser.look()
+    assert "/stuck?problem=failed" in walk(browser, console)[0]
