@@ -1,34 +1,20 @@
 """The profiles `app` and `backup` of docker-compose.yml, without a container engine."""
 
-import contextlib
 import os
 import shlex
 import stat
-import subprocess
 
-import psycopg2.extensions
 import pytest
 
 from adopters import application_on
-from compose_services import SERVICES, Project, needs_root
-from harness import Kafka, Place, Postgres
+from compose_machine import machine, restore, run_service, variables_for
+from compose_services import Project, needs_root
 from leasectl import DATA, NO, PERMISSION, TEMPORARY, YES, Leasectl
 from pages import snippet
-from postgres import program_folder
 from processes import Child
-from system import temporary_folder
 from waiting import eventually
 
 pytestmark = needs_root
-
-
-def run_service(project, service, environment, *words):
-    folder = project.localize(service, SERVICES[service].get("working_dir", project.folder))
-    environment = os.environ | project.environment(service) | environment
-    command = project.command(service, *words)
-    return subprocess.run(
-        command, env=environment, cwd=folder, capture_output=True, text=True, check=False, timeout=120
-    )
 
 
 @pytest.mark.parametrize("server", ["postgresql", "mariadb"])
@@ -78,39 +64,12 @@ def test_app__is_applied_at_each_up_and_forwarded(request, small_place, tmp_path
         eventually(lambda: place.database.query("SELECT 1 FROM lease.leases WHERE kind = %s", [shop.files]), 60)
 
 
-@contextlib.contextmanager
-def machine(build, folder):
-    """Servers of its own, because a restore renames databases."""
-    with temporary_folder(in_memory=True) as data, contextlib.ExitStack() as ending:
-        server, broker = Postgres(f"{data}/postgres"), Kafka(f"{data}/kafka")
-        for one in (server, broker):
-            ending.callback(one.stop)
-            one.start()
-        place = Place(server, broker, build, folder, prefix="").prepare()
-        place.token_key = "kept in deploy/secrets" * 2
-        ending.callback(place.end)
-        yield place
-
-
-def variables_for(place):
-    login = psycopg2.extensions.parse_dsn(place.database.conninfo)
-    own = {f"PG{key.upper()}": login[key] for key in ("host", "port", "user", "password")}
-    return own | {"PGDATABASE": place.database.name, "PATH": f"{program_folder()}:{os.environ['PATH']}"}
-
-
 def finish(place, name):
     return int(place.ctl("run", f"settlement/{name}", "--", "sh", "-c", "echo $LEASEHOLD_FENCE"))
 
 
 def finished(place):
     return {name for (name,) in place.database.query("SELECT lease FROM lease.leases WHERE state = 'finished'")}
-
-
-def restore(project, place, name):
-    place.database.forget_connection()
-    sessions = "SELECT 1 FROM pg_stat_activity WHERE datname = %s AND backend_type = 'client backend'"
-    eventually(lambda: not place.postgres.query(sessions, [place.database.name]))
-    return run_service(project, "backup", variables_for(place), "restore", name)
 
 
 def follow_manual(project, place, name, *blocks):

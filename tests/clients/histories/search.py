@@ -351,6 +351,8 @@ class Search:
                 break
         else:
             raise AssertionError(said)
+        if not self.deployment.forwarder.is_running():  # The backup has lacked nothing that was forwarded.
+            self.deployment.start_forwarder()
         if self.forgotten_dues is not None and "the backup lacks" not in said:
             for key, account in self.accounts.items():
                 account.due = self.forgotten_dues.get(key, 0)
