@@ -21,7 +21,7 @@ static const struct argument_option options[] = {
     {"print-removal", 0, NULL, "print the SQL that removes the set-up from the application's database"},
     {"dismiss", 0, "NAME", "end what 'leasectl stuck' lists of this application's runs; needs no file"},
     {"drop-records", 0, NULL, "with --print-removal: also delete the records, unless a transfer was sent"},
-    {"despite", 0, "NAMES", "with --print-removal: pass these jobs, periods or applications, separated by commas"},
+    {"despite", 0, "NAMES", "with --print-removal: pass the refusals that name these, separated by commas"},
     {"revoke", 0, "LOGIN", "take back what it has granted to this login, which the file no longer names"},
     {"take-over", 0, NULL, "set the file's kinds although another database has set them, as after a move"},
     {"allow-unadopted", 0, NULL, "exit with status 0 if all that is left is 'leasectl adopt'"},

@@ -7,10 +7,16 @@
 #include "coordinator/cli/apply/scripts.h"
 #include "coordinator/cli/setup_query.h"
 #include "coordinator/cli/cli_query.h"
+#include "coordinator/report/embedded.h"
 
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* These tables stay unless --drop-records is given. */
+static const char record_tables[] = "leasehold_job,leasehold_due,leasehold_transfer,leasehold_return,"
+                                    "leasehold_returned,leasehold_approval,leasehold_account,leasehold_entry,"
+                                    "leasehold_statement";
 
 /* The columns of apply/removal_facts.sql. */
 enum {
@@ -28,6 +34,7 @@ struct removal {
     bool is_mysql, drops_records;
     struct db_result *facts;
     json_t *unsent, *sealed; /* the names of transfers and of periods in the application's record */
+    struct buf names;        /* of the objects to drop, from apply/removal_names.sql */
     struct buf checks;       /* the arguments of COALESCE, each followed by a comma */
     struct buf drops;        /* of MySQL's triggers and procedures, which no procedure can drop */
     struct error error;
@@ -48,6 +55,28 @@ static void append_kinds(const struct removal *removal, enum setup_type type, st
     for (const struct setup_section *one = file->sections; one < file->sections + file->count; one++)
         if (one->type == type)
             buf_appendf(list, ",%s,", one->name);
+}
+
+static const char *despite_of(const struct removal *removal) {
+    const char *names = arguments_text(&removal->plan->cli->arguments, "despite");
+    return names != NULL ? names : "";
+}
+
+static bool read_object_names(struct removal *removal) {
+    struct buf scripts = BUF_INIT;
+    struct db_result *row = NULL;
+    buf_append_text(&scripts, embedded_standalone[0].text);
+    const char *folder = removal->is_mysql ? "mysql/" : "gate/";
+    for (size_t i = 0; i < embedded_sql_count; i++)
+        if (strncmp(embedded_sql[i].name, folder, strlen(folder)) == 0)
+            buf_append_text(&scripts, embedded_sql[i].text);
+    bool is_ok = setup_query(removal->plan->coordinator, cli_query("apply/removal_names"),
+                             (const char *const[]){buf_text(&scripts), NULL}, &row, &removal->error);
+    if (is_ok)
+        buf_append_text(&removal->names, db_text(row, 0, removal->is_mysql ? 1 : 0, NULL));
+    db_result_free(row);
+    buf_release(&scripts);
+    return is_ok;
 }
 
 /* ---- the checks ---- */
@@ -114,13 +143,12 @@ static bool read_facts(struct removal *removal) {
     append_kinds(removal, SETUP_TRANSFERS, &kinds);
     char *unsent = memory_or_exit(json_dumps(removal->unsent, JSON_COMPACT));
     char *sealed = memory_or_exit(json_dumps(removal->sealed, JSON_COMPACT));
-    const char *despite = arguments_text(&plan->cli->arguments, "despite");
     const char *const parameters[] = {buf_text(&kinds),
                                       setup_file_get(&plan->file, "name"),
                                       plan->database.text,
                                       unsent,
                                       sealed,
-                                      despite != NULL ? despite : "",
+                                      despite_of(removal),
                                       NULL};
     bool is_ok =
         setup_query(plan->coordinator, cli_query("apply/removal_facts"), parameters, &removal->facts, &removal->error);
@@ -175,12 +203,11 @@ static bool check_records(struct removal *removal) {
 
 /* No later period will pay a balance or a correction, and no export will list a transfer. */
 static bool check_books(struct removal *removal) {
-    const char *despite = arguments_text(&removal->plan->cli->arguments, "despite");
     const char *remedy = "'leasectl books statement KIND/JOB/PERIOD' and 'leasectl books entries KIND/JOB --open' list "
                          "them. Settle them by other means, and then give the word balances to --despite";
     bool is_ok = check(removal, "a transfer waits for a batch file", "run 'leasectl books export' for that period",
                        "SELECT MIN(run) FROM leasehold_transfer WHERE receipt = '~file'");
-    if (!is_ok || (despite != NULL && strstr(despite, "balances") != NULL))
+    if (!is_ok || strstr(despite_of(removal), "balances") != NULL)
         return is_ok;
     return check(removal, "a job has corrections that no period has paid", remedy,
                  "SELECT MIN(job) FROM leasehold_entry WHERE period = ''") &&
@@ -254,14 +281,27 @@ static bool check_guards(struct removal *removal) {
            check_pins(removal, "SELECT min(run) FROM lease_guard.pinned");
 }
 
+static bool check_callers(struct removal *removal) {
+    struct buf sql = BUF_INIT;
+    const char *const values[] = {buf_text(&removal->names), removal->drops_records ? record_tables : "",
+                                  despite_of(removal)};
+    app_db_append_statement(removal->plan->db,
+                            select_of(removal->is_mysql ? "apply/removal_callers_mysql" : "apply/removal_callers"),
+                            values, 3, &sql);
+    bool is_ok = check(removal, "your own SQL uses Leasehold",
+                       "take that use out, or it will fail after the removal. If its text only has a similar name, "
+                       "give the name above to --despite",
+                       buf_text(&sql));
+    buf_release(&sql);
+    return is_ok;
+}
+
 static bool check_database(struct removal *removal) {
     const struct plan *plan = removal->plan;
     for (const struct step *step = plan->steps; step < plan->steps + plan->count; step++)
         refuse(removal, "the database also serves what the file lacks", step->subject, SHARED);
     return check_records(removal) && check_books(removal) && check_payments(removal) && check_outbox(removal) &&
-           check_guards(removal) &&
-           check(removal, "your own SQL calls Leasehold", "take that call out, or the writes that reach it will fail",
-                 select_of(removal->is_mysql ? "apply/removal_callers_mysql" : "apply/removal_callers")) &&
+           check_guards(removal) && check_callers(removal) &&
            (removal->is_mysql || check(removal, "a coordinator or a second application is in this database",
                                        "it needs the set-up, so remove only your guards, with 'leasectl guard remove'",
                                        select_of("apply/removal_sharers")));
@@ -275,28 +315,27 @@ static void add_statement(void *script, const struct app_row *row) {
 
 /* The login that prints the script may not see every trigger, and a guard that changes gets triggers of other names. */
 static bool list_mysql_drops(struct removal *removal) {
-    const char *sql = select_of("apply/removal_drops_mysql");
-    struct buf summary = BUF_INIT;
-    buf_appendf(&summary, "SELECT CONCAT_WS(' ', COUNT(*), SUM(CRC32(statement))) FROM (%s) d", sql);
+    struct buf sql = BUF_INIT, summary = BUF_INIT;
+    app_db_append_statement(removal->plan->db, select_of("apply/removal_drops_mysql"),
+                            (const char *const[]){buf_text(&removal->names)}, 1, &sql);
+    buf_appendf(&summary, "SELECT CONCAT_WS(' ', COUNT(*), SUM(CRC32(statement))) FROM (%s) d", buf_text(&sql));
     bool is_ok = expect_same(removal, "print this script again, as the owner of the tables", buf_text(&summary)) &&
-                 query(removal, sql, &(struct app_reader){add_statement, &removal->drops});
+                 query(removal, buf_text(&sql), &(struct app_reader){add_statement, &removal->drops});
+    buf_release(&sql);
     buf_release(&summary);
     return is_ok;
 }
 
-static void append_settings(const struct removal *removal, struct buf *sql) {
+/* $1 and $2 are the application's login and the forwarder's, and $3 is `own`. $4 tells whether the records in $5 go. */
+static void append_settings(const struct removal *removal, const char *statements, const char *own, struct buf *sql) {
     const struct plan *plan = removal->plan;
     const char *login = setup_file_get(&plan->file, "login"), *forwarder = setup_file_forwarder(&plan->file);
     struct buf first = BUF_INIT, second = BUF_INIT;
     app_privileges_append_grantee(plan->dialect, login != NULL ? login : "", &first);
     app_privileges_append_grantee(plan->dialect, forwarder != NULL ? forwarder : "", &second);
-    const char *const values[] = {buf_text(&first), buf_text(&second), removal->drops_records ? "1" : "0"};
-    app_db_append_statement(
-        plan->db,
-        removal->is_mysql ? "SET @leasehold_login = $1, @leasehold_forwarder = $2, @leasehold_drops_records = $3;\n"
-                          : "SET LOCAL leasehold.login = $1;\nSET LOCAL leasehold.forwarder = $2;\nSET LOCAL "
-                            "leasehold.drops_records = $3;\n",
-        values, 3, sql);
+    const char *const values[] = {buf_text(&first), buf_text(&second), own, removal->drops_records ? "1" : "0",
+                                  record_tables};
+    app_db_append_statement(plan->db, statements, values, 5, sql);
     buf_release(&first);
     buf_release(&second);
 }
@@ -308,37 +347,85 @@ static bool add_place_check(struct removal *removal) {
     return expect_same(removal, "this script is for another database", sql);
 }
 
-static bool append_script(struct removal *removal, struct buf *sql) {
+static void append_header(const struct removal *removal, const char *login, struct buf *sql) {
     buf_appendf(sql,
                 "-- Removes Leasehold from the database of %s, and %s the records of jobs and payments.\n"
-                "-- Stop the application's jobs, workers and forwarder. Then run it as an administrator:\n--   %s\n\n",
-                setup_file_get(&removal->plan->file, "name"), removal->drops_records ? "DELETES" : "keeps",
+                "-- Stop the application's jobs, workers and forwarder, unless 'dev up' runs the forwarder.\n"
+                "-- Then run this as %s:\n--   %s\n\n",
+                setup_file_get(&removal->plan->file, "name"), removal->drops_records ? "DELETES" : "keeps", login,
                 script_get_command(removal->plan));
-    if (removal->is_mysql) {
-        buf_append_text(sql, "SET NAMES utf8mb4;\nSET lock_wait_timeout = 3, @leasehold_refusal = NULL;\n");
-        append_settings(removal, sql);
-        buf_appendf(sql, "SET @leasehold_refusal = COALESCE(%s '');\n%s\n%s\n%s", buf_text(&removal->checks),
-                    cli_query("apply/removal_refuse_mysql"), buf_text(&removal->drops),
-                    cli_query("apply/removal_mysql"));
-        return true;
-    }
-    buf_append_text(sql, "BEGIN ISOLATION LEVEL READ COMMITTED;\nSET LOCAL lock_timeout = '3s';\nSET LOCAL "
-                         "client_min_messages = warning;\n");
-    if (!query(removal,
-               "SELECT 'SET LOCAL search_path = ' || string_agg(quote_ident(s), ', ') FROM "
-               "unnest(current_schemas(true)) s",
-               &(struct app_reader){add_statement, sql}))
-        return false;
-    append_settings(removal, sql);
-    buf_appendf(sql, "SELECT set_config('leasehold.refusal', coalesce(%s ''), true) AS refusal;\n\n%sCOMMIT;\n",
-                buf_text(&removal->checks), cli_query("apply/removal"));
-    return true;
+}
+
+static bool append_postgresql(struct removal *removal, struct buf *sql) {
+    static const char search_path[] =
+        "SELECT 'SET LOCAL search_path = ' || string_agg(quote_ident(s), ', ') FROM unnest(current_schemas(true)) s";
+    struct buf owner = BUF_INIT;
+    bool is_ok = query(removal, cli_query("apply/removal_owner"), &(struct app_reader){step_list_rows, &owner});
+    buf_append_text(&owner, ", which owns Leasehold's objects, or as a member of that role");
+    append_header(removal, buf_text(&owner), sql);
+    buf_append_text(sql, "BEGIN ISOLATION LEVEL READ COMMITTED;\nSET LOCAL lock_timeout = '3s';\n"
+                         "SET LOCAL client_min_messages = warning;\nSET LOCAL jit = off;\n");
+    is_ok = is_ok && query(removal, search_path, &(struct app_reader){add_statement, sql});
+    append_settings(removal,
+                    "SET LOCAL leasehold.login = $1;\nSET LOCAL leasehold.names = $3;\n"
+                    "SET LOCAL leasehold.drops_records = $4;\nSET LOCAL leasehold.records = $5;\n",
+                    buf_text(&removal->names), sql);
+    buf_appendf(sql, "\n%s\nSELECT set_config('leasehold.refusal', coalesce(%s ''), true) AS refusal;\n\n%sCOMMIT;\n",
+                cli_query("apply/removal_lock"), buf_text(&removal->checks), cli_query("apply/removal"));
+    buf_release(&owner);
+    return is_ok;
+}
+
+#define OUTBOX_SUMMARY                                                                                                 \
+    "(SELECT CONCAT_WS(' ', COUNT(*), SUM(CRC32(CONCAT_WS(' ', HEX(kind), HEX(name), serial, HEX(payload),\n"          \
+    "        HEX(next_payload))))) FROM leasehold_outbox)"
+
+/* A session that has locked a table can read no other. So the checks run without the lock, and the outbox is dropped
+ * only if it is still the same under the lock. */
+static void append_mysql_checks(const struct removal *removal, bool has_outbox, struct buf *sql) {
+    const char *refusal = cli_query("apply/removal_refuse_mysql");
+    if (has_outbox)
+        buf_append_text(sql, "SET @leasehold_outbox = " OUTBOX_SUMMARY ";\n");
+    buf_appendf(sql, "SET @leasehold_refusal = COALESCE(%s '');\n%s\n", buf_text(&removal->checks), refusal);
+    if (has_outbox)
+        buf_appendf(sql,
+                    "LOCK TABLES leasehold_outbox WRITE;\nSET @leasehold_refusal = IF(%s <=> @leasehold_outbox,\n"
+                    "  @leasehold_refusal, 'the outbox has changed; run this script again');\n"
+                    "%sDROP TABLE leasehold_outbox;\nUNLOCK TABLES;\n\n",
+                    OUTBOX_SUMMARY, refusal);
+}
+
+static bool append_mysql(struct removal *removal, struct buf *sql) {
+    static const char find_outbox[] =
+        "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = 'leasehold_outbox'";
+    const struct setup_file *file = &removal->plan->file;
+    struct buf self = BUF_INIT, owner = BUF_INIT;
+    bool has_outbox = false;
+    bool is_ok = list_mysql_drops(removal) &&
+                 query(removal, find_outbox, &(struct app_reader){app_db_note_row, &has_outbox}) &&
+                 query(removal, "SELECT CURRENT_USER()", &(struct app_reader){step_list_rows, &self});
+    app_privileges_append_grantee(APP_MYSQL, buf_text(&self), &owner);
+    append_header(removal, "the administrator who has set Leasehold up; on a hosted server, as the master user", sql);
+    buf_append_text(sql, "SET NAMES utf8mb4;\nSET lock_wait_timeout = 3, @leasehold_refusal = NULL;\n");
+    append_settings(removal,
+                    "SET @leasehold_login = $1, @leasehold_forwarder = $2, @leasehold_owner = $3;\n"
+                    "SET @leasehold_drops_records = $4, @leasehold_records = $5;\n",
+                    buf_text(&owner), sql);
+    append_mysql_checks(removal, has_outbox, sql);
+    buf_appendf(sql, "%s\n%s", buf_text(&removal->drops), cli_query("apply/removal_mysql"));
+    if (setup_file_has_guard(file) || setup_file_has_outbox(file))
+        buf_append_text(sql, "\n-- All databases of this server share these two. Once no application uses Leasehold "
+                             "there, run:\n--   DROP DATABASE IF EXISTS lease_guard;\n"
+                             "--   DROP DATABASE IF EXISTS lease_gate;\n");
+    buf_release(&self);
+    buf_release(&owner);
+    return is_ok;
 }
 
 static enum cli_exit print(struct removal *removal) {
     struct cli *cli = removal->plan->cli;
     struct buf sql = BUF_INIT, commands = BUF_INIT;
-    bool is_ok = (!removal->is_mysql || list_mysql_drops(removal)) && append_script(removal, &sql);
+    bool is_ok = (removal->is_mysql ? append_mysql : append_postgresql)(removal, &sql);
     enum cli_exit code = is_ok ? removal_commands_append(removal->plan, &commands) : app_db_fail(cli, &removal->error);
     if (code == CLI_YES) {
         fputs(buf_text(&sql), cli->out);
@@ -349,20 +436,26 @@ static enum cli_exit print(struct removal *removal) {
     return code;
 }
 
+static enum cli_exit check_and_print(struct removal *removal) {
+    struct cli *cli = removal->plan->cli;
+    if (!read_object_names(removal))
+        return cli_fail_with(cli, &removal->error);
+    if (!add_place_check(removal) || !check_database(removal))
+        return app_db_fail(cli, &removal->error);
+    if (!check_coordinator(removal))
+        return cli_fail_with(cli, &removal->error);
+    return removal->refusals == 0 ? print(removal) : CLI_NO;
+}
+
 enum cli_exit removal_print(struct plan *plan, bool drops_records) {
     struct removal removal = {.plan = plan, .is_mysql = plan->dialect == APP_MYSQL, .drops_records = drops_records};
-    enum cli_exit code = CLI_NO;
     removal.unsent = memory_or_exit(json_array());
     removal.sealed = memory_or_exit(json_array());
-    if (!add_place_check(&removal) || !check_database(&removal))
-        code = app_db_fail(plan->cli, &removal.error);
-    else if (!check_coordinator(&removal))
-        code = cli_fail_with(plan->cli, &removal.error);
-    else if (removal.refusals == 0)
-        code = print(&removal);
+    enum cli_exit code = check_and_print(&removal);
     json_decref(removal.unsent);
     json_decref(removal.sealed);
     db_result_free(removal.facts);
+    buf_release(&removal.names);
     buf_release(&removal.checks);
     buf_release(&removal.drops);
     return code;

@@ -1,11 +1,9 @@
-"""The script of `leasectl apply --print-removal`.
-
-The tests in which MySQL's shared databases must go come first, because later tests leave their guards on the server.
-"""
+"""The script of `leasectl apply --print-removal`."""
 
 import contextlib
 import re
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -14,7 +12,9 @@ from leasectl import CONFIGURATION, NO, YES, Leasectl
 from mysql_guard import run_client
 from outboxes import app_on
 from pages import snippet
+from waiting import eventually
 
+on_postgresql = pytest.mark.parametrize("application", ["postgresql"], indirect=True)
 on_mysql = pytest.mark.parametrize("application", ["mariadb", "mysql"], indirect=True)
 
 
@@ -29,14 +29,11 @@ def other(request, folder, application):
 
 
 def schema_of(application):
-    """The database's dump, and on MySQL the grants and the server's shared objects."""
+    """The database's dump, and on MySQL the grants."""
     lines = [line for line in application.admin.dump().splitlines() if not re.match(r"--|\\(un)?restrict", line)]
     if application.is_mysql:
         for login in application.login, application.owner_login:
             lines += sorted(application.admin.query(f"SHOW GRANTS FOR {login}"))
-        lines += application.admin.query(
-            "SELECT table_name FROM information_schema.tables WHERE LEFT(table_schema, 7) = 'lease_g' ORDER BY 1"
-        )
     return lines
 
 
@@ -65,8 +62,6 @@ def interrupt_removal_at(table, place, application):
 
 
 def test_removal__restores_the_schema_and_leaves_another_application_alone(request, folder, place, application):
-    if application.is_mysql:
-        application.admin.query(f"GRANT SELECT ON `{application.admin.database.name}`.* TO {application.login}")
     at_first = schema_of(application)
     application.set_up(place)
     with application_on(request.node.callspec.params["application"], request, folder) as other:
@@ -83,7 +78,7 @@ def test_removal__restores_the_schema_and_leaves_another_application_alone(reque
 
         application.apply(place, "--check").check(YES)
         run_over_contract(place, application, "afterwards")
-        for table in "contract", application.admin.table_of(application.is_mysql), "leasehold_transfer":
+        for table in application.admin.table_of(application.is_mysql), "contract", "leasehold_transfer":
             interrupt_removal_at(table, place, application)
         application.run_as_administrator(removal(place, application, "--drop-records").check(YES).out)
         assert schema_of(application) == at_first
@@ -92,8 +87,12 @@ def test_removal__restores_the_schema_and_leaves_another_application_alone(reque
 @pytest.mark.parametrize("login", ["owner", "admin"])
 def test_records__can_be_dropped_after_the_removal(place, application, login):
     application.set_up(place)
-    application.run_as_administrator(removal(place, application).check(YES).out)
-    assert not application.is_mysql or application.admin.query("SHOW DATABASES LIKE 'lease_guard'") == []
+    script = removal(place, application).check(YES).out
+    application.run_as_administrator(script)
+    assert ("--   DROP DATABASE IF EXISTS lease_guard;" in script) == application.is_mysql
+    application.user.query("SELECT * FROM leasehold_job")
+    with pytest.raises(Exception, match="denied"):
+        application.user.query("DELETE FROM leasehold_job")
     assert place.ctl_json("stuck", "--problem", "not_visible", app_database=application.owner.url, ok=(YES, NO)) == []
     later = application.apply(place, "--print-removal", "--drop-records", by=getattr(application, login))
     application.run_as_administrator(later.check(YES).out)
@@ -106,7 +105,6 @@ def test_shared_login__keeps_what_an_application_with_only_jobs_needs(place, app
     for one in application, other:
         one.apply(place, by=one.admin).check(YES)
     application.run_as_administrator(application.apply(place, "--print-removal", by=application.admin).check(YES).out)
-    assert application.admin.query("SHOW DATABASES LIKE 'lease_guard'") == []
     application.user.query("SELECT * FROM performance_schema.metadata_locks")
 
 
@@ -178,6 +176,32 @@ def try_script_of_another_database(application, script):
     assert_script_refuses(application, re.sub(f"(?i){own_name}", "00", script), "this script is for another database")
 
 
+def try_own_sql(place, application, script):
+    if application.is_mysql:
+        application.owner.query("CREATE VIEW queued AS SELECT name FROM leasehold_outbox")
+        assert_both_refuse(place, application, script, "your own SQL uses Leasehold")
+    else:
+        application.owner.query("CREATE VIEW queued AS SELECT name FROM lease_outbox.item")
+        assert_script_refuses(application, script, r"an object of yours depends.*\s+DETAIL: +view queued")
+    application.owner.query("DROP VIEW queued")
+
+
+def try_row_that_commits_during_the_script(application, script):
+    waiting = (
+        "SELECT 1 FROM information_schema.processlist WHERE db = DATABASE() AND (INSTR(state, 'metadata lock')"
+        " OR id IN (SELECT trx_mysql_thread_id FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT'))"
+        if application.is_mysql
+        else "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'relation'"
+    )
+    session = application.user.session().enqueue(application.transfers, "settlement/a/1/ann")
+    with ThreadPoolExecutor() as threads:
+        refusal = threads.submit(assert_script_refuses, application, script, "the outbox has")
+        eventually(lambda: refusal.done() or application.admin.query(waiting), 60, "the script waits", 0.2)
+        session.commit()
+        refusal.result()
+    application.owner.query(f"DELETE FROM {application.admin.table_of(application.is_mysql)}")
+
+
 def try_application_in_another_schema(place, application, script):
     application.owner.query("CREATE SCHEMA tenant CREATE TABLE leasehold_job (run text)")
     assert_both_refuse(place, application, script, "a coordinator or a second application is in this database")
@@ -187,7 +211,7 @@ def try_application_in_another_schema(place, application, script):
 def try_trigger_that_the_script_lacks(application, script):
     """A client that goes on after the refusal must drop nothing either."""
     database, triggers = application.admin.database, len(application.admin.query("SHOW TRIGGERS"))
-    application.admin.query("CREATE TRIGGER lease_guard_late BEFORE INSERT ON document FOR EACH ROW DO 0")
+    application.admin.query("CREATE TRIGGER lease_guard_late BEFORE INSERT ON document FOR EACH ROW DO @lease_guard_x")
     assert_script_refuses(application, script, "print this script again, as the owner")
     with contextlib.suppress(AssertionError):  # The clients differ in their exit status.
         run_client(database.server, "mysql", "--force", database.name, given=script)
@@ -245,6 +269,8 @@ def test_removal__is_refused_by_the_command_and_by_an_earlier_script(request, pl
     try_period_that_is_sealed_again(application, script)
     try_run_in_progress(place, application, script)
     try_script_of_another_database(application, script)
+    try_own_sql(place, application, script)
+    try_row_that_commits_during_the_script(application, script)
     if application.is_mysql:
         try_trigger_that_the_script_lacks(application, script)
     else:
@@ -261,21 +287,99 @@ def test_removal__is_refused_by_the_command_and_by_an_earlier_script(request, pl
         application.run_as_administrator(try_neighbor_with_only_jobs(place, application))
 
 
-def test_removal__spares_the_applications_own_sql(place, application):
+FUNCTION = "CREATE FUNCTION tidy() RETURNS void LANGUAGE plpgsql {} AS $$ BEGIN PERFORM {}; END $$"
+
+
+@on_postgresql
+def test_removal__is_refused_for_each_use_on_postgresql(place, application):
     application.set_up(place)
-    if application.is_mysql:
-        application.admin.query(
-            "CREATE TRIGGER tidy AFTER DELETE ON document FOR EACH ROW"
-            " CALL leasehold_enqueue('files', OLD.path, NULL, 0)"
+    script = removal(place, application, "--drop-records").check(YES).out
+    for setting, use in [
+        ("", "lease_outbox.enqueue('files', 'a')"),
+        ("", '"lease_outbox" . "status"()'),
+        ("", "LEASE_OUTBOX.ENQUEUE('files', 'a')"),
+        ("", "enqueue('files', 'a')"),
+        ("SET search_path = lease_outbox", "FROM item"),
+        ("", "FROM lease.guarded"),
+        ("", "FROM leasehold_transfer"),
+    ]:
+        application.owner.query(FUNCTION.format(setting, use))
+        assert_script_refuses(application, script, "your own SQL uses Leasehold")
+        assert "uses Leasehold: tidy" in removal(place, application, "--drop-records").check(NO).err
+        application.owner.query("DROP FUNCTION tidy")
+    call = "SELECT lease_outbox.enqueue('files', 'a')"
+    for what, rest in [
+        ("PROCEDURE tidy()", f"LANGUAGE sql BEGIN ATOMIC {call}; END"),
+        ("RULE tidy", f"AS ON DELETE TO document DO ALSO {call}"),
+        ("TABLE lease_outbox.archive", "AS TABLE document"),
+        ("TABLE lease.archive", "AS TABLE document"),
+        ("FUNCTION lease_gate.own()", "RETURNS int RETURN 1"),
+        ("TABLE note", "(run text, part text, FOREIGN KEY (run, part) REFERENCES leasehold_job)"),
+    ]:
+        application.owner.query(f"CREATE {what} {rest}")
+        assert_script_refuses(application, script, "an object of yours depends")
+        application.owner.query(f"DROP {what} {'ON document' if 'RULE' in what else ''}")
+
+
+@on_postgresql
+def test_removal__as_the_named_owner_spares_similar_names_and_own_grants(place, application):
+    def grants():
+        return application.owner.query(
+            "SELECT relname, relacl::text FROM pg_class WHERE relname IN ('leasehold_job', 'leasehold_due') ORDER BY 1"
         )
-    else:
-        application.owner.query("CREATE VIEW queued AS SELECT * FROM lease_outbox.item")
-        with pytest.raises(AssertionError, match="of yours depends"):
-            application.run_as_administrator(removal(place, application).check(YES).out)
-        application.owner.query(
-            "CREATE FUNCTION tidy() RETURNS void LANGUAGE sql AS $$ SELECT lease_outbox.enqueue('files', 'a') $$"
-        )
-    assert "your own SQL calls Leasehold: tidy" in removal(place, application).check(NO).err
+
+    application.set_up(place)
+    application.owner.query("CREATE FUNCTION withdraw(int) RETURNS int RETURN 1")
+    application.owner.query(FUNCTION.format("", "withdraw(lease.id), version() FROM contract lease, leasehold_job"))
+    application.owner.query("CREATE FUNCTION noted() RETURNS int LANGUAGE sql AS 'SELECT 1 -- was lease_outbox'")
+    application.owner.query(f"GRANT ALL ON leasehold_job TO {application.login}")
+    application.owner.query(f"GRANT SELECT ON leasehold_due TO {application.login} WITH GRANT OPTION")
+    before = grants()
+    script = removal(place, application, "--despite", "noted").check(YES).out
+    assert f"run this as {application.owner_login}, " in script
+    application.owner.query(script)
+    assert grants() == before
+    assert application.owner.query("SELECT nspname FROM pg_namespace WHERE nspname ~ '^lease'") == []
+    application.owner.query("SELECT tidy(), noted()")
+
+
+@on_postgresql
+def test_default_privileges__stay(place, application):
+    application.owner.query(
+        f"ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT SELECT, INSERT, UPDATE, DELETE ON TABLES TO {application.login}"
+    )
+    application.set_up(place)
+    application.run_as_administrator(removal(place, application).check(YES).out)
+    application.user.query("DELETE FROM leasehold_due WHERE run = ''")
+
+
+@on_mysql
+def test_removal__is_refused_for_each_use_on_mysql(place, application, other):
+    application.set_up(place)
+    script = removal(place, application, "--drop-records").check(YES).out
+    own, trigger = application.admin.database.name, "AFTER DELETE ON document FOR EACH ROW"
+    call = "leasehold_enqueue('files', 'a', NULL, 0)"
+    for one, what, rest in [
+        (application, "TRIGGER tidy", f"{trigger} CALL {call}"),
+        (application, "TRIGGER leasehold_tidy", f"{trigger} call\n`{own}`.{call.upper()}"),
+        (application, "PROCEDURE leasehold_outbox_tidy", "() DELETE FROM `leasehold_fate`"),
+        (application, "EVENT tidy", f"ON SCHEDULE EVERY 1 DAY DISABLE DO CALL {call}"),
+        (application, "VIEW paid", "AS SELECT run FROM leasehold_transfer"),
+        (other, "TRIGGER tidy", f"{trigger} CALL `{own}`.{call}"),
+        (other, "VIEW queued", f"AS SELECT name FROM `{own}`.leasehold_outbox"),
+    ]:
+        one.admin.query(f"CREATE {what} {rest}")
+        assert_script_refuses(application, script, "your own SQL uses Leasehold")
+        one.admin.query(f"DROP {what}")
+
+    other.admin.query(f"CREATE TRIGGER tidy {trigger} CALL {call}")
+    application.admin.query("CREATE PROCEDURE leasehold_outbox_own() DO 0")
+    application.admin.query(f"CREATE TRIGGER lease_guard_own {trigger} DO 0")
+    application.admin.query(f"GRANT ALL ON leasehold_job TO {application.login}")
+    application.run_as_administrator(removal(place, application).check(YES).out)
+    assert [name for name, *_ in application.admin.query("SHOW TRIGGERS")] == ["lease_guard_own"]
+    application.user.query("DELETE FROM leasehold_job WHERE run = ''")
+    application.user.query("CALL leasehold_outbox_own()")
 
 
 @on_mysql
