@@ -56,16 +56,15 @@ class Installation:
     def await_report(self, words):
         eventually(lambda: words in str(self.problems("not_adopted")), 60, "a job or a forwarder reports it")
 
-    def adopt(self):
-        """With the command that `stuck` gives."""
+    def adopt(self, has_forwarded=False):
+        """With the command that `stuck` gives. It has a question only if the outbox has ever been forwarded."""
         problem = eventually(lambda: self.problems("not_adopted"), 60, "it is named")[0]
         names = {"NAME": "ann", "TEXT": "installed anew"}
         words = [names.get(word, word) for word in shlex.split(problem["choices"][0]["command"])[1:]]
-        said = self.ctl(*words).check(NO).err
-        if self.app.query(f"SELECT 1 FROM {'leasehold_source' if self.app.is_mysql else 'lease_outbox.source'}"):
-            assert "add --intact" in said
+        assert ("add --intact" in self.ctl(*words).check(NO).err) == has_forwarded
+        if has_forwarded:
             self.recover()
-        else:  # Nothing was ever forwarded, so there is nothing to ask.
+        else:
             self.ctl(*words).check(YES)
             assert self.problems("not_adopted") == []
 
@@ -175,7 +174,7 @@ def test_transfers__are_held_until_adopted_and_nobody_is_paid_again(old, install
     new.forward()
     new.await_report("not forwarded")
     assert len(asked) == 3
-    new.adopt()
+    new.adopt(has_forwarded=True)
     eventually(
         lambda: is_sent("2026-07") and len(new.problems("transfer_refused")) == 2, 90, "both refusals are listed"
     )

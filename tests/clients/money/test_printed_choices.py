@@ -42,7 +42,9 @@ def release(month, **options):
 def report(month, finding):
     """Sends what a client sends when it has the finding, and lets it grow old enough to be listed."""
     problem = FINDINGS[finding]["problem"]
-    if problem == "late_change" or finding == "redo_in_doubt":
+    if finding == "pays_debtor":  # A client reports it only before the release.
+        finish(month)
+    elif problem == "late_change" or finding == "redo_in_doubt":
         release(month)
     fields = ("holder=a", f"code={OWN_REPORT_CODES.get(finding, REPORT_CODES[problem])}", f"reason=seen [{finding}]")
     month.ctl("send", "settlement.report", f"{month.job}/{month.period}", *fields, "--wait").check(YES)
