@@ -152,11 +152,11 @@ def test_refused_transfers__are_not_sent_by_a_later_release(month):
     month.bank.fate = lambda _: "ok"
     month.redo({"by-hand": 1, "dismissed": 2, "listed": 30, "negative": 4})
     assert month.release() == "finished"
-    month.await_counts(sent=1, refused=3)
+    month.await_counts(sent=1, refused=2, dropped=1)  # A dismissal lasts while the amount does.
     assert month.received() == {}
     for payee in ("/negative", "/listed"):
         month.follow(month.problems("transfer_refused", payee)[0], "retry")
-    month.await_counts(sent=3, refused=1)
+    month.await_counts(sent=3, dropped=1)
     assert month.received() == {"negative": [4], "listed": [30]}
     assert sorted(month.app.query("SELECT amount FROM booked")) == [("1",), ("30",), ("4",)]
 
