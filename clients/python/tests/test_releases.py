@@ -51,9 +51,10 @@ def test_first_period(given, record, first):
     assert (choose_first(None if given == "-" else given, own, "2026-01") or "refused") == first
 
 
-@pytest.mark.parametrize(("asked", "is_rechecked", "seconds"), rows("holds", 3))
-def test_delay_of_a_hold(asked, is_rechecked, seconds):
-    assert leasehold._money.hold_rechecks.delay_s(int(asked), is_rechecked=is_rechecked == "yes") == int(seconds)
+@pytest.mark.parametrize(("asked", "is_rechecked", "waiting", "seconds"), rows("holds", 4))
+def test_delay_of_a_hold(asked, is_rechecked, waiting, seconds):
+    delay_s = leasehold._money.hold_rechecks.delay_s
+    assert delay_s(int(asked), is_rechecked=is_rechecked == "yes", waiting_count=int(waiting)) == int(seconds)
 
 
 def test_approval_that_is_no_function__is_refused(payroll):

@@ -7,6 +7,7 @@ and an attempt decides.
 import contextlib
 import random
 import threading
+from collections.abc import Iterator
 
 from .. import _frameworks
 from .._db import outbox, sql
@@ -26,12 +27,20 @@ from .transfer_row import DETAIL_CHARACTERS
 HOLD_FIRST_S, HOLD_MAX_S = 4, 900
 PAUSE_MIN_S, PAUSE_MAX_S = 1, 15  # The pause between two looks grows by a second while they find nothing.
 STOPS_LAST_S = 10  # The coordinator's answer is used for this long.
+_SHUFFLED_MAX = 100  # Apart from that, the rows that are due first are asked about first.
 
 
-def delay_s(asked_count: int, *, is_rechecked: bool) -> int:
+def delay_s(asked_count: int, *, is_rechecked: bool, waiting_count: int = 0) -> int:
     """Returns when a held transfer's row is due, as tests/clients/rules/holds.txt says."""
-    until_question_s = HOLD_FIRST_S << min(asked_count - 1, 30)
+    until_question_s = max(HOLD_FIRST_S << min(asked_count - 1, 30), waiting_count)
     return min(until_question_s + (LEAD_S if is_rechecked else 0), HOLD_MAX_S)
+
+
+def _in_own_order(names: list[str]) -> Iterator[str]:
+    """Other workers have read the same names."""
+    for first in range(0, len(names), _SHUFFLED_MAX):
+        group = names[first : first + _SHUFFLED_MAX]
+        yield from random.sample(group, len(group))
 
 
 class _NeedsAttempt(Exception):
@@ -84,11 +93,10 @@ class HoldRechecks:
             return
         with transactions.on_driver() as driver:
             outbox.current().lock_sent(driver, self._kind, [])  # This raises in a copy or a restore.
-        random.shuffle(due_soon)  # Other workers have read the same names.
-        for name in due_soon:
+        for name in _in_own_order(due_soon):
             if self._stopping.is_set():
                 return
-            delay = 0 if self._is_stopped(link, name) else self._recheck(transactions, name)
+            delay = 0 if self._is_stopped(link, name) else self._recheck(transactions, name, len(due_soon))
             if delay is not None:
                 self._move(transactions, name, delay)
         self.wake()
@@ -105,13 +113,13 @@ class HoldRechecks:
             self._stopped_until = clock() + STOPS_LAST_S
         return self._stopped is None or name in self._stopped
 
-    def _recheck(self, transactions: Transactions, name: str) -> int | None:
+    def _recheck(self, transactions: Transactions, name: str, waiting_count: int) -> int | None:
         """Returns the row's new delay, or None if another has dealt with the row."""
         try:
             with transactions.begin() as opened:
                 if HeldRows(opened.driver, self._kind).read_payload(name) is None:
                     return None
-                return delay_s(self._ask(opened, name), is_rechecked=True)
+                return delay_s(self._ask(opened, name), is_rechecked=True, waiting_count=waiting_count)
         except Exception:  # The attempt meets the same answer or error, and records it.
             return 0
 

@@ -177,8 +177,8 @@ class RulesTest {
 
     @TestFactory
     Stream<DynamicTest> holds() {
-        return each("holds", 3, row -> assertEquals(Long.parseLong(row.get(2)),
-                HoldRechecks.delayAfter(Integer.parseInt(row.get(0)), row.get(1).equals("yes")).toSeconds()));
+        return each("holds", 4, row -> assertEquals(Long.parseLong(row.get(3)), HoldRechecks.delayAfter(
+                Integer.parseInt(row.get(0)), row.get(1).equals("yes"), Integer.parseInt(row.get(2))).toSeconds()));
     }
 
     @TestFactory

@@ -39,6 +39,8 @@ public final class HoldRechecks {
     private static final long PAUSE_MAX_MS = 15_000;
     /** The coordinator's answer is used for this long. */
     private static final long STOPS_LAST_MS = 10_000;
+    /** Apart from that, the rows that are due first are asked about first. */
+    private static final int SHUFFLED_MAX = 100;
 
     /** This rolls back what {@code hold} has written, because the attempt asks again. */
     private static final class NeedsAttemptException extends RuntimeException {}
@@ -65,8 +67,8 @@ public final class HoldRechecks {
     }
 
     /** Returns when a held transfer's row is due, as tests/clients/rules/holds.txt says. */
-    public static Duration delayAfter(int askedCount, boolean isRechecked) {
-        long untilQuestionS = TransferAttempt.backoff(HOLD_FIRST_S, askedCount - 1, HOLD_MAX_S);
+    public static Duration delayAfter(int askedCount, boolean isRechecked, int waitingCount) {
+        long untilQuestionS = Math.max(TransferAttempt.backoff(HOLD_FIRST_S, askedCount - 1, HOLD_MAX_S), waitingCount);
         return Duration.ofSeconds(Math.min(untilQuestionS + (isRechecked ? HeldRows.LEAD_S : 0), HOLD_MAX_S));
     }
 
@@ -123,12 +125,14 @@ public final class HoldRechecks {
             return;
         }
         store.transactUnleased(connection -> outbox.lockSent(connection, kind, List.of())); // This throws in a copy.
-        Collections.shuffle(dueSoon); // Other workers have read the same names.
+        for (int first = 0; first < dueSoon.size(); first += SHUFFLED_MAX) { // Other workers have read the same names.
+            Collections.shuffle(dueSoon.subList(first, Math.min(first + SHUFFLED_MAX, dueSoon.size())));
+        }
         for (String name : dueSoon) {
             if (stopping.getCount() == 0) {
                 return;
             }
-            Duration delay = isStopped(link, name) ? Duration.ZERO : recheck(name);
+            Duration delay = isStopped(link, name) ? Duration.ZERO : recheck(name, dueSoon.size());
             if (delay != null) {
                 move(store, name, delay);
             }
@@ -153,13 +157,13 @@ public final class HoldRechecks {
     }
 
     /** Returns the row's new delay, or null if another has dealt with the row. */
-    private Duration recheck(String name) {
+    private Duration recheck(String name, int waitingCount) {
         var delay = new AtomicReference<Duration>();
         try {
             JobStore period = storeOf.apply(TransferNames.Name.parse(name));
             period.transact(null, transaction -> {
                 if (new HeldRows(transaction.connection(), kind).readPayload(name, false) != null) {
-                    delay.set(delayAfter(ask(transaction.connection(), period, name), true));
+                    delay.set(delayAfter(ask(transaction.connection(), period, name), true, waitingCount));
                 }
             });
         } catch (RuntimeException error) { // The attempt meets the same answer or error, and records it.

@@ -300,7 +300,7 @@ public final class TransferAttempt {
         }
         if (next.end() == TransferState.HELD) {
             // The item ends and is enqueued anew, so that it takes no place among the forwarder's open rows.
-            Duration delay = HoldRechecks.delayAfter(stored.failures(), options.rechecks != null);
+            Duration delay = HoldRechecks.delayAfter(stored.failures(), options.rechecks != null, 0);
             outbox.store(connection, item.kind(), List.of(item.name()), nextPayload().put("held", true), delay);
             if (options.rechecks != null) {
                 options.rechecks.noteHold(sealedPeriod);
