@@ -204,6 +204,7 @@ CREATE OR REPLACE VIEW lease.finding_types (code, choices, forbids) AS VALUES
   ('default_not_kept', NULL::text[], NULL::text[]),
   ('deletes_at_once', NULL::text[], NULL::text[]),
   ('thumbnails_stay', NULL::text[], NULL::text[]),
+  ('database_cascade', NULL::text[], NULL::text[]),
   ('storage_by_row', NULL::text[], NULL::text[]);
 COMMENT ON VIEW lease.finding_types IS 'The choices that each finding offers or rules out. Internal.';
 GRANT SELECT ON lease.choice_types, lease.finding_types TO lease_coordinator, lease_reader;

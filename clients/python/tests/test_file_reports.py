@@ -116,6 +116,11 @@ def test_unreadable_folder__is_named_unless_it_is_the_whole_store(site, monkeypa
         site.report()
 
 
+def test_link_that_leaves_the_store__is_named_as_not_listed(site):
+    lines = site.with_links().report()
+    assert [subject for subject, line in lines.items() if line.startswith("unreadable")] == ["volume/"]
+
+
 def test_folder_of_a_field__is_told_from_the_folder_around_it(site):
     class Fields(leasehold.Columns):
         def _upload_folders(self):

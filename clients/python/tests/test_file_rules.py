@@ -2,6 +2,7 @@
 
 import functools
 import re
+import shutil
 import sqlite3
 from types import SimpleNamespace
 
@@ -68,7 +69,18 @@ def test_quarantine__has_a_new_place_each_time_and_leaves_no_folder(tmp_path):
         steps.remove(KEY, False)
         places.update(steps.copies_of(KEY))
         steps.keep(KEY, None, False)
-    assert len(places) == 2 and not (tmp_path / ".quarantine/~" / KEY).exists()
+    assert len(places) == 2 and list((tmp_path / ".quarantine/~").iterdir()) == []
+
+
+def test_move__makes_a_folder_again_that_another_worker_has_removed(tmp_path, monkeypatch):
+    def move_after_the_removal(source, target):
+        monkeypatch.undo()
+        target.parent.rmdir()
+        shutil.move(source, target)
+
+    monkeypatch.setattr(shutil, "move", move_after_the_removal)
+    leasehold.FolderStore(fill(tmp_path, "live")).move(KEY, PATHS["copy"])
+    assert contents_of(tmp_path) == "copy=live"
 
 
 class Flawed(leasehold.FolderStore):

@@ -93,7 +93,7 @@ def test_barriers_of_static_files_and_of_storages_by_row(request, tmp_path):
         databases = json.dumps({"default": settings_of(shop), "other": settings_of(other)})
         environment = {"DATABASES": databases, "STORES": str(tmp_path), "GUARD_SCRIPT": str(tmp_path / "guard.sql")}
         command = [*python(), "-m", "django", "test", "--settings=settings", "-k", "static_files", "-k", "by_row"]
-        assert "Ran 21 tests" in run([*command, "-k", "Libraries"], cwd=PROJECT, env=environment)
+        assert "Ran 28 tests" in run([*command, "-k", "Libraries"], cwd=PROJECT, env=environment)
 
 
 @pytest.mark.default

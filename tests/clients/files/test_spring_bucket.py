@@ -48,6 +48,12 @@ class Buckets(throttle.Handler):
             return 503, [], throttle.SLOW_DOWN  # as if the worker had died after the copy
         if bucket == "disabled" and has_grants:
             return 400, [], b"<Error><Code>AccessControlListNotSupported</Code></Error>"
+        if bucket == "blocked" and "AllUsers" in self.headers.get("x-amz-grant-read", ""):
+            return 403, [], throttle.DENIED
+        if bucket == "silent" and self.command == "PUT":
+            return 200, [], b""  # S3 has given the copy up
+        if "list-type" in self.path and "encoding-type=url" not in self.path:
+            return 200, [], b"<ListBucketResult><Contents><Key>&#x8;</Key></Contents></ListBucketResult>"
         if bucket == "unimplemented" and (is_acl or has_grants):
             return 501, [], b"<Error><Code>NotImplemented</Code></Error>"
         if bucket == "denied" and is_acl:
@@ -88,7 +94,7 @@ class EmulatedS3:
     def move(self, bucket, pairs):
         settings = {"AWS_ENDPOINT_URL": self.url, "AWS_ACCESS_KEY_ID": "x", "AWS_SECRET_ACCESS_KEY": "x"}
         settings |= {"AWS_EC2_METADATA_DISABLED": "true", "AWS_MAX_ATTEMPTS": "1"}
-        run([*self.command, bucket, *(key for pair in pairs for key in pair)], env=settings)
+        return run([*self.command, bucket, *(key for pair in pairs for key in pair)], env=settings)
 
 
 @pytest.fixture(scope="module")
@@ -128,6 +134,26 @@ def test_move__that_may_not_read_the_acl_fails_and_leaves_the_file(site):
     with pytest.raises(RuntimeError, match="Access Denied"):
         site.move("denied", [("public", HIDDEN.format("public"))])
     assert site.describe("denied", "public")[0] and not site.describe("denied", HIDDEN.format("public"))
+
+
+def test_move__that_is_not_confirmed_fails_and_leaves_the_file(site):
+    site.fill("silent", "private")
+    with pytest.raises(RuntimeError, match="has not confirmed the copy"):
+        site.move("silent", [("private", HIDDEN.format("private"))])
+    assert site.describe("silent", "private")
+
+
+def test_public_file__comes_back_private_once_such_acls_are_blocked(site):
+    site.fill("blocked", "public")
+    site.move("blocked", [("public", HIDDEN.format("public")), (HIDDEN.format("public"), "public")])
+    is_public, *_, content = site.describe("blocked", "public")
+    assert (is_public, content) == (False, b"text")
+
+
+def test_list__has_keys_with_control_characters(site):
+    site.fill("odd")
+    assert site.call("PUT", "/odd/%08a%2Bb%20c", SIGNED, b"text")[0] == 200
+    assert "found \ba+b c" in site.move("odd", [])
 
 
 def test_exists__tells_a_missing_file_from_a_missing_bucket(site):

@@ -2,7 +2,7 @@ package shop;
 
 import leasehold.spring.S3Store;
 
-/** Moves each file that exists. The arguments are BUCKET, and then any number of SOURCE TARGET. */
+/** Moves each file that exists, and lists the bucket. The arguments are BUCKET [SOURCE TARGET]... */
 final class Buckets {
     private Buckets() {}
 
@@ -13,5 +13,6 @@ final class Buckets {
                 store.move(arguments[i], arguments[i + 1]);
             }
         }
+        store.list("", object -> System.out.println("found " + object.key()));
     }
 }

@@ -219,6 +219,21 @@ class Files(unittest.TestCase):
         self.assertEqual((face.content_type, face.metadata), ("image/png", {}))
 
     @on_s3
+    def test_a_copy_that_is_not_confirmed_leaves_the_file(self):
+        self.drop("a.png")
+        with mock.patch.object(default_storage.bucket.meta.client, "copy_object", return_value={}):
+            with self.assertRaisesRegex(OSError, "has not confirmed the copy"):
+                store().move("default:a.png", "default:b.png")
+        self.assertEqual(stored(), ["a.png"])
+
+    @on_s3
+    def test_a_public_file_comes_back_private_once_such_acls_are_blocked(self):
+        self.drop("face.png"), self.work()
+        with answering(lambda request: 403 if "x-amz-acl" in request.headers else None), self.assertLogs("leasehold"):
+            command("restore_files", "default:face.png")
+        self.assertEqual((stored(), is_public("face.png")), (["face.png"], False))
+
+    @on_s3
     def test_a_download_keeps_its_korean_name(self):
         self.drop("a.pdf")
         default_storage.bucket.put_object(Key=f"{ROOT}a.pdf", ContentDisposition='attachment; filename="계약서.pdf"')

@@ -4,6 +4,7 @@ A store tells which file a name means, but an index can only be asked for names.
 and the ways in which the columns spell their folders. Each check then looks those names up too.
 """
 
+import os
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable
@@ -51,6 +52,11 @@ class Aliases:
 
     def is_link(self, key: str) -> bool:
         return key in self._link_keys
+
+    def folders_outside(self) -> list[tuple[str, str]]:
+        """Returns each link to a folder outside the store, with its target. No listing follows such a link."""
+        targets = [target for target in self._links if os.path.isabs(target) and target.endswith("/")]
+        return sorted((link, target) for target in targets for link in self._links[target])
 
     def is_target(self, key: str) -> bool:
         return key in self._links

@@ -4,7 +4,7 @@ import contextlib
 import itertools
 import os
 import shutil
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from datetime import datetime, timezone
 from pathlib import Path
 
@@ -13,6 +13,9 @@ from .._link.kafka import log
 from .folding import folded_among
 from .quarantine import original_of
 from .store import HIDDEN, QUARANTINE, Listed, OnUnreadable, Spelling, Store, is_untidy
+
+FOLDER_TRIES = 10
+"""A file is put into its folder this often, because a worker may remove that folder while it is empty."""
 
 
 class FolderStore(Store):
@@ -35,17 +38,14 @@ class FolderStore(Store):
 
     def move(self, source: str, target: str) -> None:
         (self._root / QUARANTINE).mkdir(0o700, exist_ok=True)
-        path = self._path(target)
-        path.parent.mkdir(parents=True, exist_ok=True)
-        shutil.move(self._path(source), path)
+        self._path(source).lstat()
+        self._put(target, lambda path: shutil.move(self._path(source), path))
         self._prune(source)
 
     def put_probe(self, key: str) -> None:
         if key.startswith(QUARANTINE):
             (self._root / QUARANTINE).mkdir(0o700, parents=True, exist_ok=True)
-        path = self._path(key)
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text("A test of Leasehold's quarantine.")
+        self._put(key, lambda path: path.write_text("A test of Leasehold's quarantine."))
 
     def objects(self, folder: str) -> Iterator[tuple[str, int, datetime]]:
         return self._walk(folder, lambda name, error: log.warning("%s: %s", name, messages.FOLDER_UNREADABLE(error)))
@@ -167,11 +167,24 @@ class FolderStore(Store):
             return all(entry.name == "lost+found" for entry in entries)
         return True
 
+    def _put(self, key: str, write: Callable[[Path], object]) -> None:
+        path = self._path(key)
+        for tries_left in reversed(range(FOLDER_TRIES)):
+            try:
+                path.parent.mkdir(parents=True, exist_ok=True)
+                write(path)
+                return
+            except (FileNotFoundError, FileExistsError):
+                if not tries_left:
+                    raise
+
     def _prune(self, key: str) -> None:
-        """Removes the folder of a quarantined copy once that folder is empty."""
-        if key.startswith(HIDDEN):
-            with contextlib.suppress(OSError):
-                self._path(key).parent.rmdir()
+        """Removes the empty folders of a quarantined copy. An upload may count on any other folder."""
+        folder = key.rpartition("/")[0]
+        with contextlib.suppress(OSError):
+            while folder.startswith(HIDDEN):
+                self._path(folder).rmdir()
+                folder = folder.rpartition("/")[0]
 
     def _path(self, key: str) -> Path:
         if any(part in ("", ".", "..") for part in key.split("/")):

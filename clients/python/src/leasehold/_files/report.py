@@ -231,6 +231,8 @@ class Report:
 
     def _remarks(self) -> Iterator[Finding]:
         yield from self._unreadable_folders
+        for link, target in self._aliases.folders_outside():
+            yield Finding("unreadable", link, None, messages.FOLDER_BEHIND_LINK(target))
         for column, count in sorted(self._elsewhere.counts.items()):
             yield Finding("elsewhere", column, self._elsewhere.sizes[column], messages.KEPT_ELSEWHERE(count))
         counts = self._totals.counts

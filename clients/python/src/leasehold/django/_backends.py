@@ -1,5 +1,6 @@
 """Chooses the `Store` for a Django storage."""
 
+import contextlib
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -7,7 +8,8 @@ from typing import Any
 from django.core.files.storage import FileSystemStorage
 
 from .._files.folder import FolderStore
-from .._files.store import Listed, Store
+from .._files.quarantine import original_of
+from .._files.store import HIDDEN, QUARANTINE, Listed, Store
 from . import _files
 from ._remote_stores import AzureStore, GenericStore, GoogleStore, S3Store
 
@@ -35,6 +37,22 @@ class _FileSystemStore(FolderStore):
     def delete(self, key: str) -> None:
         self._storage.delete(key)
         self._prune(key)
+        self._prune_upload_folders(original_of(key) or key)
+
+    def _prune_upload_folders(self, name: str) -> None:
+        """Removes the folders that this deletion has emptied. Django makes them again for an upload.
+
+        Those at the top and those that `upload_to` names may be the administrator's. A folder also stays while a file
+        may come back to it, so that it keeps its owner and its mode.
+        """
+        named = [f"{field.upload_to}/" for field in _files.all_fields() if not callable(field.upload_to)]
+        folder = name.rpartition("/")[0]
+        with contextlib.suppress(OSError):
+            while "/" in folder and not folder.startswith(QUARANTINE):
+                if any(path.startswith(f"{folder}/") for path in named) or self._path(HIDDEN + folder).exists():
+                    return
+                self._path(folder).rmdir()
+                folder = folder.rpartition("/")[0]
 
     def _path(self, key: str) -> Path:
         return Path(self._storage.path(key))
@@ -54,9 +72,13 @@ class _GroupStore(Store):
         return any(member.exists(key) for member in self._members)
 
     def move(self, source: str, target: str) -> None:
+        """A copy from before the file's move to another member goes, or a restore would put it back there too."""
+        having = [member for member in self._members if member.exists(source)]
         for member in self._members:
-            if member.exists(source):
+            if member in having:
                 member.move(source, target)
+            elif having and original_of(target):
+                member.delete(target)
 
     def objects(self, folder: str) -> Iterator[Listed]:
         return (listed for member in self._members for listed in member.objects(folder))

@@ -13,7 +13,7 @@ from django.apps import apps
 from django.conf import settings
 from django.core import checks
 from django.core.exceptions import ImproperlyConfigured
-from django.db import connections
+from django.db import connections, models
 from django.db.models import signals
 from django.db.models.fields.files import FieldFile, ImageFieldFile
 
@@ -106,6 +106,15 @@ def _of_a_field(field: Any) -> Iterator[_Finding]:
     if deleting - {FieldFile, ImageFieldFile} and not file_deleted.has_listeners():
         hint = "Delete them in a receiver of leasehold.django.file_deleted."
         yield _Finding("W007", field, messages.THUMBNAILS_STAY(), hint)
+    for key in _database_cascades_to(field.model):
+        yield _Finding("W008", field, messages.DATABASE_CASCADE(key), "Use CASCADE, or run report_files --queue.")
+
+
+def _database_cascades_to(model: Any) -> list[Any]:
+    """Lists the foreign keys by which the database deletes the model's rows. Django 6.1 has added DB_CASCADE."""
+    cascade = getattr(models, "DB_CASCADE", None)
+    keys = [field for field in model._meta.concrete_fields if field.remote_field]
+    return [key for key in keys if cascade and key.remote_field.on_delete is cascade]
 
 
 def _picks_its_storage(field: Any) -> bool:

@@ -1,5 +1,6 @@
 """Notices that other code calls storage.delete() for a registered field's file, and can queue the file instead."""
 
+import errno
 import functools
 import logging
 import sys
@@ -7,6 +8,7 @@ from collections.abc import Callable
 from typing import Any
 
 from django.conf import settings
+from django.core.files.storage import FileSystemStorage
 from django.db import DatabaseError, connections, router, transaction
 
 from .. import _messages as messages
@@ -17,6 +19,7 @@ from .._frameworks import hooks
 from .._link.kafka import log
 from .._outbox import is_key
 from . import _changes, _files, _moves, _recent, _rewrites
+from ._backends import store_of
 from ._files import intercepts
 from ._names import Names
 from ._unwatched import announced, directly, is_direct
@@ -71,18 +74,36 @@ def _save(original: Callable[..., Any], storage: Any, /, *arguments: Any, **opti
         free_name = with_suffix(name, call.get("max_length") or sys.maxsize)
         options.pop("name", None)
         save = functools.partial(_call_directly, original, storage, free_name, *arguments[1:], **options)
-    copy = _recent.Save(storage, save())
-    recent.saves.append(copy)
+    saved = save()
+    recent.note_save(storage)
     if recent.deletions:
-        off_the_loop(lambda: _moves.notice(recent, recent.latest_deletions(), [copy]))
-    return copy.name
+        off_the_loop(lambda: _moves.notice(recent, recent.latest_deletions()))
+    return saved
 
 
 def _delete(original: Callable[..., Any], storage: Any, /, *arguments: Any, **options: Any) -> Any:
     name = arguments[0] if arguments else options.get("name")
     if name and name != announced.get() and not is_direct.get() and _intercept(storage, str(name)):
         return None
-    return _call_directly(original, storage, *arguments, **options)
+    try:
+        return _call_directly(original, storage, *arguments, **options)
+    except OSError as error:
+        is_full_folder = error.errno == errno.ENOTEMPTY and isinstance(storage, FileSystemStorage)
+        if is_full_folder and not is_direct.get() and off_the_loop(lambda: _has_only_queued_files(storage, str(name))):
+            return None
+        raise
+
+
+def _has_only_queued_files(storage: Any, folder: str) -> bool:
+    """Whether the folder would be empty if its files had been deleted at once."""
+    fields = [field for field in _files.delays if _uses(field, storage) and _files.has_outbox(_database_of(field))]
+    prefix = Names(storage).canonical(folder).rstrip("/") + "/"
+    names = [name for name, _, _ in store_of(storage).objects(prefix)]
+
+    def is_leaving(name: str) -> bool:
+        return any(_is_being_dropped(field, name) or _is_queued(field, name) for field in fields)
+
+    return bool(names) and all(map(is_leaving, names))
 
 
 def _intercept(storage: Any, name: str) -> bool:
@@ -145,7 +166,7 @@ def _queue(recent: _recent.Recent, field: Any, storage: Any, name: str) -> None:
     if intercepts() and is_key(key) and _files.is_ready(alias):
         deletion = _recent.Deletion(field, alias, storage, _canonical(field, name), key, is_dropped)
         recent.add(deletion)
-        _moves.notice(recent, [deletion], list(recent.saves))
+        _moves.notice(recent, [deletion])
 
 
 def _is_being_dropped(field: Any, name: str) -> bool:

@@ -1,12 +1,12 @@
-"""Completes the move of a file to another storage, which may be meant to make the file private.
+"""Keeps a file private that a library has moved to another storage.
 
-The deletion of the original has only queued it. It goes as soon as a commit leaves it without a user.
+The deletion of the original has only queued it. If the caller also saves any file in another storage, the original does
+not wait for its delay: it goes to the quarantine as soon as a commit leaves it without a user.
 """
 
 import contextlib
 import functools
-import hashlib
-import itertools
+import json
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -14,22 +14,23 @@ from typing import Any
 from django.db import connections, models, transaction
 from django.db.models.deletion import Collector
 
+from .._db import outbox
 from .._files.alias_cache import AliasCache
 from .._files.aliases import Aliases
 from .._files.context import DeleterContext
-from .._files.quarantine import Quarantine
+from .._files.quarantine import PURGE, Quarantine
 from .._files.successors import find_need
 from .._frameworks import hooks
 from .._link.kafka import log
 from . import _files, _recent
+from ._backends import store_of
 from ._deleting import OtherUsers
-from ._recent import Deletion, Recent, Save
+from ._recent import Deletion, Recent
 from ._storages import Storages
 from ._unwatched import directly
 
 _SLOW_SURVEY_S = 2
-# The caller's request cannot wait for a walk through a million files. A link that is missed loses no content, because
-# the copy has been compared with the original.
+# The caller's request cannot wait for a walk through a million files. The check before the purge finds a missed link.
 _SURVEYED_FILES_MAX = 10_000
 
 
@@ -38,41 +39,18 @@ def install() -> None:
     hooks.wrap(Collector, delete=_delete_rows)
 
 
-def notice(recent: Recent, deletions: list[Deletion], saves: list[Save]) -> None:
-    """Begins to complete each deletion whose file one of the saves has copied to another storage."""
-    is_same: dict[tuple[int, int], bool] = {}
-    for deletion, save in itertools.product(deletions, reversed(saves)):
-        storages = id(deletion.storage), id(save.storage)
-        if storages not in is_same:
-            is_same[storages] = _files.is_same(deletion.storage, save.storage)
-        if not is_same[storages] and deletion not in recent.moves and _is_copy(save, deletion):
-            recent.moves.add(deletion)
-            _finish_after_commit(recent, deletion.alias)
+def notice(recent: Recent, deletions: list[Deletion]) -> None:
+    """Begins to complete each deletion beside which the caller has saved a file in another storage."""
+    storages = {id(deletion.storage): deletion.storage for deletion in deletions}
+    left = {key for key, storage in storages.items() if _has_saved_elsewhere(recent, storage)}
+    moves = {deletion for deletion in deletions if id(deletion.storage) in left} - recent.moves
+    recent.moves |= moves
+    for alias in {move.alias for move in moves}:
+        _finish_after_commit(recent, alias)
 
 
-def _is_copy(save: Save, deletion: Deletion) -> bool:
-    try:
-        return _size(save) == _size(deletion) >= 0 and _digest(save) == _digest(deletion)
-    except Exception as error:  # Either file may be gone, for which each storage has its own error.
-        log.info("%s was not compared with %s: %r", deletion.name, save.name, error)
-        return False
-
-
-def _size(stored: Save | Deletion) -> int:
-    if stored.size is None:
-        stored.size = -1  # A file that cannot be read is not asked for again.
-        stored.size = stored.storage.size(stored.name)
-    return stored.size
-
-
-def _digest(stored: Save | Deletion) -> bytes:
-    if stored.digest is None:
-        digest = hashlib.sha256()
-        with stored.storage.open(stored.name) as file:
-            for chunk in file.chunks():
-                digest.update(chunk)
-        stored.digest = digest.digest()
-    return stored.digest
+def _has_saved_elsewhere(recent: Recent, storage: Any) -> bool:
+    return any(not _files.is_same(storage, other) for other, _ in recent.saved_at)
 
 
 def _update(original: Callable[..., Any], queryset: Any, /, *arguments: Any, **options: Any) -> Any:
@@ -111,14 +89,14 @@ def _finish(recent: Recent, alias: str) -> None:
     for storage in {id(move.storage): move.storage for move in moves}.values():
         by_key = {move.key: move for move in moves if move.storage is storage}
         try:
-            for key in _delete_unused(alias, storage, sorted(by_key)):
+            for key in _remove_unused(alias, storage, sorted(by_key)):
                 recent.forget(by_key[key])
         except Exception:  # The caller's transaction has committed, so it must not seem to fail.
             log.exception("the originals of moved files are still in their old storage: %s", ", ".join(by_key))
 
 
-def _delete_unused(alias: str, storage: Any, keys: list[str]) -> list[str]:
-    """Returns the keys of the deleted files. The keys' locks keep a new reference away between check and deletion."""
+def _remove_unused(alias: str, storage: Any, keys: list[str]) -> list[str]:
+    """Returns the keys of the removed files. The keys' locks keep a new reference away between check and removal."""
     db = connections[alias]
     users = OtherUsers(lambda field, row: not _files.overlap(getattr(row, field.name).storage, storage))
     named = users(db, keys)
@@ -131,9 +109,9 @@ def _delete_unused(alias: str, storage: Any, keys: list[str]) -> list[str]:
         with transaction.atomic(using=alias):
             yield db
 
-    outbox = _files.outbox_of(alias)
+    queue = _files.outbox_of(alias)
     context = DeleterContext(
-        kind=outbox.kind,
+        kind=queue.kind,
         quarantine=Quarantine(Storages()),
         has_quarantine=False,
         in_use=users,
@@ -142,13 +120,30 @@ def _delete_unused(alias: str, storage: Any, keys: list[str]) -> list[str]:
     )
     context.aliases = _surveys_of(alias).recent(context)
     with begin(), directly():
-        outbox.enqueue_all(db, keys, delay=max(_files.delays.values()))
+        queue.enqueue_all(db, keys, delay=max(_files.delays.values()))
         used = set(context.find_used(keys))
         used.update(key for key, names in context.successors(keys).items() if find_need(context, key, names))
         unused = [key for key in keys if key not in used]
         for key in unused:
-            storage.delete(_files.split(key)[1])
+            _remove(db, queue.kind, storage, key)
     return unused
+
+
+def _remove(db: Any, kind: str, storage: Any, key: str) -> None:
+    """Does what the worker would do after the delay. If this process may not, the worker does it now."""
+    name = _files.split(key)[1]
+    quarantine_s = _files.quarantine_s()
+    if quarantine_s is None:
+        storage.delete(name)
+        return
+    try:
+        Quarantine(store_of(storage)).remove(name, is_purge=False)
+    except Exception as error:
+        log.warning("%s is left to the worker, because it cannot be moved to the quarantine here: %r", key, error)
+        outbox.current().store(db, kind, [key], None, 0)
+        return
+    outbox.current().store(db, kind, [key], json.dumps(PURGE), quarantine_s)
+    outbox.current().remember(db, kind, [key], "quarantined", None)
 
 
 class _Surveys:

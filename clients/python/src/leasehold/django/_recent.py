@@ -6,7 +6,7 @@ A deletion can be one half of a rewrite or of a move. Only the calls around it t
 import dataclasses
 import itertools
 import time
-from collections import OrderedDict, deque
+from collections import OrderedDict
 from collections.abc import Callable
 from typing import Any
 
@@ -21,7 +21,8 @@ from . import _files
 from ._names import Names
 
 _LIFETIME_S = 3600
-_COMPARED_MAX = 1000  # So many saves or deletions may stand between the two halves of a move.
+_COMPARED_MAX = 1000  # So many deletions may stand between the two halves of a move.
+_STORAGES_MAX = 10  # Some code makes a new storage for each file.
 _local = Local()
 
 
@@ -36,18 +37,7 @@ class Deletion:
     key: str
     is_dropped: bool
     """The caller's row has given the name up, so any row that still has it is another user of the file."""
-    size: int | None = None
-    digest: bytes | None = None
     called_at: float = dataclasses.field(default_factory=time.monotonic)
-
-
-@dataclasses.dataclass
-class Save:
-    storage: Any
-    name: str
-    size: int | None = None
-    """It is asked of the storage when it is needed, because measuring the content could consume a stream."""
-    digest: bytes | None = None
 
 
 class Recent:
@@ -55,8 +45,9 @@ class Recent:
         self.deletions: OrderedDict[str, Deletion] = OrderedDict()
         """By canonical name, oldest first."""
         self.moves: set[Deletion] = set()
-        """The deletions whose file the caller has copied to another storage."""
-        self.saves: deque[Save] = deque(maxlen=_COMPARED_MAX)
+        """The deletions beside which the caller has saved a file in another storage."""
+        self.saved_at: list[tuple[Any, float]] = []
+        """Each storage in which the caller has saved a file, with the latest time."""
         self.dropped_keys: set[str] = set()
         """The keys that the latest call of the ORM has dropped."""
 
@@ -65,6 +56,10 @@ class Recent:
             self.forget(earlier)
         self.deletions[deletion.name] = deletion
         on_rollback(deletion.alias, lambda: self.forget(deletion))
+
+    def note_save(self, storage: Any) -> None:
+        others = [save for save in self.saved_at[-_STORAGES_MAX:] if not _files.is_same(save[0], storage)]
+        self.saved_at = [*others, (storage, time.monotonic())]
 
     def find(self, storage: Any, name: str) -> Deletion | None:
         if not self.deletions:
@@ -88,6 +83,7 @@ class Recent:
 
     def expire(self) -> None:
         earliest = time.monotonic() - _LIFETIME_S
+        self.saved_at = [(storage, at) for storage, at in self.saved_at if at > earliest]
         self.moves -= {move for move in self.moves if move.called_at <= earliest}
         while oldest := next(iter(self.deletions.values()), None):
             if oldest.called_at > earliest:

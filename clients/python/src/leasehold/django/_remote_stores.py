@@ -3,6 +3,7 @@
 import contextlib
 import io
 import json
+import re
 import shutil
 import tempfile
 from collections.abc import Iterator
@@ -11,8 +12,10 @@ from typing import Any
 from django.core.files import File
 from django.core.files.base import ContentFile
 
+from .. import _messages as messages
 from .._files.quarantine import original_of
-from .._files.store import HIDDEN, QUARANTINE, SOFT_DELETED, Listed, Store
+from .._files.store import HIDDEN, QUARANTINE, SOFT_DELETED, Listed, OnUnreadable, Store
+from .._link.kafka import log
 from . import _files
 
 _ACCESS = "leasehold-access"
@@ -48,24 +51,34 @@ class GenericStore(Store):
             self._save(key, ContentFile(b"A test of Leasehold's quarantine."))
 
     def objects(self, folder: str) -> Iterator[Listed]:
+        return self._walk(folder, self._require_missing)
+
+    def _readable(self, folder: str, on_unreadable: OnUnreadable) -> Iterator[Listed]:
+        def on_error(prefix: str, error: Exception) -> None:
+            if prefix == folder:
+                self._require_missing(prefix, error)
+            else:
+                on_unreadable(prefix, error)
+
+        return self._walk(folder, on_error)
+
+    def _walk(self, folder: str, on_error: OnUnreadable) -> Iterator[Listed]:
         folders = [folder]
         while folders:
             prefix = folders.pop()
-            inner, names = self._listdir(prefix)
+            try:
+                inner, names = self._storage.listdir(prefix)
+            except Exception as error:
+                on_error(prefix, error)
+                continue
             folders += [f"{prefix}{name}/" for name in inner]
             for name in (prefix + name for name in names if name):
                 yield name, self._storage.size(name), self._storage.get_modified_time(name)
 
-    def _listdir(self, folder: str) -> Any:
+    def _require_missing(self, folder: str, error: Exception) -> None:
         """Each storage has its own error for a missing folder."""
-        try:
-            return self._storage.listdir(folder)
-        except NotImplementedError:
-            raise
-        except Exception:
-            if not folder or self._storage.exists(folder.rstrip("/")):
-                raise
-            return [], []
+        if isinstance(error, NotImplementedError) or not folder or self._storage.exists(folder.rstrip("/")):
+            raise error
 
     def _save(self, name: str, content: Any) -> None:
         if (saved := self._storage.save(name, content)) != name:
@@ -75,6 +88,9 @@ class GenericStore(Store):
 
 class _BucketStore(GenericStore):
     """A bucket or container of django-storages."""
+
+    def _readable(self, folder: str, _on_unreadable: OnUnreadable) -> Iterator[Listed]:
+        return self.objects(folder)
 
     def _may_be_one_file(self, _key: str, _other: str) -> bool:
         return False
@@ -162,13 +178,23 @@ class GoogleStore(_BucketStore):
     def move(self, source: str, target: str) -> None:
         if (old := self._storage.bucket.get_blob(self._root + source)) is None:
             raise FileNotFoundError(source)
-        key_name = old.kms_key_name and old.kms_key_name.partition("/cryptoKeyVersions/")[0]
-        new = self._storage.bucket.blob(self._root + target, kms_key_name=key_name)
         metadata = old.metadata or {}
         acl = json.loads(metadata.pop(_ACCESS, "null")) or self._acl_of(old)
         if acl and original_of(target):
             metadata[_ACCESS] = json.dumps(acl)
             acl = [grant for grant in acl if grant["entity"] not in ("allUsers", "allAuthenticatedUsers")]
+        try:
+            self._copy(old, target, metadata, acl)
+        except Exception as error:  # By now, the bucket may have uniform access (400), or prevent public access (412).
+            if not acl or original_of(target) or getattr(error, "code", None) not in (400, 412):
+                raise
+            self._copy(old, target, metadata, acl=[])
+            log.warning(messages.RESTORED_WITHOUT_ACCESS(target, json.dumps(acl)))
+        self.delete(source)
+
+    def _copy(self, old: Any, target: str, metadata: dict[str, str], acl: list[dict[str, str]]) -> None:
+        key_name = old.kms_key_name and old.kms_key_name.partition("/cryptoKeyVersions/")[0]
+        new = self._storage.bucket.blob(self._root + target, kms_key_name=key_name)
         new._properties.update(
             {name: old._properties[name] for name in self._COPIED_PROPERTIES if name in old._properties}
         )
@@ -178,7 +204,6 @@ class GoogleStore(_BucketStore):
         token = new.rewrite(old)[0]
         while token:
             token = new.rewrite(old, token=token)[0]
-        self.delete(source)
 
     def objects(self, folder: str) -> Iterator[Listed]:
         blobs = self._storage.bucket.list_blobs(prefix=self._root + folder)
@@ -215,6 +240,7 @@ class S3Store(_BucketStore):
         SSEKMSKeyId ServerSideEncryption StorageClass WebsiteRedirectLocation""".split()
     _GRANTS = {"READ": "Read", "READ_ACP": "ReadACP", "WRITE_ACP": "WriteACP", "FULL_CONTROL": "FullControl"}
     _EVERYONE = 'uri="http://acs.amazonaws.com/groups/global/AllUsers"'
+    _PUBLIC = re.compile("public-read|authenticated-read|/groups/global/")
     _KEY_BYTES = 1024
 
     def exists(self, key: str) -> bool:
@@ -230,14 +256,33 @@ class S3Store(_BucketStore):
         metadata = {name.lower(): value for name, value in old.metadata.items()}
         saved = metadata.pop(_ACCESS, None)
         options = {name: _as_sent(value) for name in self._COPIED_PROPERTIES if (value := old.meta.data.get(name))}
+        access: dict[str, str] = {}
         if not original_of(target):
-            options |= json.loads(saved) if saved else self._usual_access(target)
+            access = json.loads(saved) if saved else self._usual_access(target)
         elif saved := saved or self._access_of(old):
             metadata[_ACCESS] = saved
         options |= secret | {f"CopySource{name}": value for name, value in secret.items()}
-        place = {"Bucket": old.bucket_name, "Key": old.key}
-        self._object(target).copy_from(CopySource=place, Metadata=metadata, MetadataDirective="REPLACE", **options)
+        options |= {"Metadata": metadata, "MetadataDirective": "REPLACE"}
+        try:
+            self._copy(old, target, options | access)
+        except self._storage.bucket.meta.client.exceptions.ClientError as error:
+            if not self._is_refused_access(access, error.response):
+                raise
+            self._copy(old, target, options)
+            log.warning(messages.RESTORED_WITHOUT_ACCESS(target, json.dumps(access)))
         self.delete(source)
+
+    def _copy(self, old: Any, target: str, options: dict[str, Any]) -> None:
+        """S3 sends the status 200 before it copies, and may then give up without a word."""
+        answer = self._object(target).copy_from(CopySource={"Bucket": old.bucket_name, "Key": old.key}, **options)
+        if not answer.get("CopyObjectResult", {}).get("ETag"):
+            raise OSError(messages.COPY_UNCONFIRMED(old.key))
+
+    def _is_refused_access(self, access: dict[str, str], response: dict[str, Any]) -> bool:
+        """By now, the bucket may block public ACLs, or have none."""
+        if response["ResponseMetadata"]["HTTPStatusCode"] == 403:
+            return any(self._PUBLIC.search(grantees) for grantees in access.values())
+        return bool(access) and response.get("Error", {}).get("Code") == "AccessControlListNotSupported"
 
     def objects(self, folder: str) -> Iterator[Listed]:
         found = () if self._is_too_long(folder) else self._storage.bucket.objects.filter(Prefix=self._root + folder)

@@ -1,17 +1,20 @@
-"""The calls that reach a storage: an upload's name, and FieldFile.delete()."""
+"""The calls that reach a storage: an upload's name and folder, and FieldFile.delete()."""
 
 import functools
+import os
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 from typing import Any, TypeVar
 
+from django.core.files.storage import FileSystemStorage
 from django.db import connections, models, router
 from django.db.models.fields.files import FieldFile
 from django.utils.crypto import get_random_string
 
 from .. import _async, _backend
 from .._db import outbox
+from .._files.folder import FOLDER_TRIES
 from .._frameworks import hooks
 from .._link.kafka import log
 from . import _files, _moves, _recent, _rewrites
@@ -24,6 +27,18 @@ T = TypeVar("T")
 def install() -> None:
     hooks.wrap(models.FileField, generate_filename=_generate_filename)
     hooks.wrap(FieldFile, delete=_delete_file)
+    hooks.wrap(FileSystemStorage, _save=_save_into_folder)
+
+
+def _save_into_folder(original: Callable[..., str], storage: Any, name: str, content: Any) -> str:
+    """A worker may remove an empty folder just after Django has made it. No content has been read by then."""
+    for _ in range(FOLDER_TRIES - 1):
+        try:
+            return original(storage, name, content)
+        except (FileNotFoundError, FileExistsError):
+            if os.path.lexists(storage.path(name)):
+                raise
+    return original(storage, name, content)
 
 
 def _delete_file(original: Callable[..., Any], file: Any, save: bool = True) -> None:
@@ -40,7 +55,7 @@ def _delete_file(original: Callable[..., Any], file: Any, save: bool = True) -> 
         file.storage = storage
     off_the_loop(lambda: drop(alias, file.field, name, file.instance if save else None))
     recent = _recent.current()
-    if _files.intercepts() and recent.saves:
+    if _files.intercepts() and recent.saved_at:
         off_the_loop(lambda: _notice_move(recent, alias, file.field, storage, name))
 
 
@@ -50,7 +65,7 @@ def _notice_move(recent: _recent.Recent, alias: str, field: Any, storage: Any, n
     if key and _files.is_ready(alias):
         deletion = _recent.Deletion(field, alias, storage, _files.split(key)[1], key, is_dropped=True)
         _recent.on_rollback(alias, lambda: recent.forget(deletion))
-        _moves.notice(recent, [deletion], list(recent.saves))
+        _moves.notice(recent, [deletion])
 
 
 def is_in_test_without_kit(alias: str) -> bool:

@@ -8,7 +8,7 @@ from unittest import mock
 
 import django
 from django.core import checks
-from django.db import connection, transaction
+from django.db import connection, models, transaction
 from django.db.models import signals
 from django.db.models.fields.files import FieldFile, ImageFieldFile
 from django.test import SimpleTestCase, TestCase, TransactionTestCase, override_settings
@@ -146,6 +146,11 @@ class WithoutADatabase(SimpleTestCase):
             self.assertEqual(self.warnings(), {"W005"})
             with override_settings(LEASEHOLD_FILES_KEEP=["*.png"]):
                 self.assertEqual(self.warnings(), set())
+
+    @unittest.skipUnless(hasattr(models, "DB_CASCADE"), "Django 6.1 has added it")
+    def test_a_cascade_in_the_database_is_named(self):
+        with mock.patch.object(Scan.folder.field.remote_field, "on_delete", models.DB_CASCADE):
+            self.assertEqual(self.warnings(), {"W008"})
 
     def levels(self, name):
         return [one.level for one in checks.run_checks() if one.id == f"leasehold.{name}"]

@@ -92,6 +92,37 @@ class Libraries(WithKit):
         self.assertRegex("".join(logged.output), r"(?s):a is a registered.*forget_picture.*\[file_lost]")
         self.assertEqual(self.kit._outboxes.fates["files", "default:a"][0], "deleted")
 
+    @override_settings(LEASEHOLD_FILES_INTERCEPT=True)
+    def test_a_folder_can_be_deleted_after_its_files(self):
+        put("members/7/a", "members/7/other")
+        Document.objects.create(file="members/7/a")
+        default_storage.delete("members/7/a")
+        self.assertRaises(OSError, default_storage.delete, "members/7")
+        default_storage.delete("members/7/other"), default_storage.delete("members/7")
+        self.assertTrue(default_storage.exists("members/7/a"))
+
+    @override_settings(LEASEHOLD_FILES_QUARANTINE=60)
+    def test_a_purge_leaves_only_the_folders_that_may_be_the_administrators(self):
+        put("uploads/1/2/a", "docs/named/b")
+        Document.objects.create(file="uploads/1/2/a", preview="docs/named/b").delete()
+        root = Path(default_storage.location)
+        with mock.patch.object(Document.file.field, "upload_to", "docs/named"):
+            self.work()
+            self.assertTrue((root / "uploads/1/2").exists())
+            self.work()
+        folders = {str(path.relative_to(root)) for path in root.rglob("*")}
+        self.assertEqual(folders, {".quarantine", ".quarantine/~", "docs", "docs/named", "uploads"})
+
+    def test_an_upload_survives_the_removal_of_its_folder(self):
+        def open_after_the_removal(path, *arguments):
+            removal.stop()
+            os.rmdir(os.path.dirname(path))
+            return os.open(path, *arguments)
+
+        (removal := mock.patch("os.open", open_after_the_removal)).start()
+        put("uploads/1/a")
+        self.assertEqual(contents(), {"a": "text"})
+
     def test_a_storage_that_ignores_case_keeps_the_file(self):
         def path(storage, name):
             return os.path.join(storage.location, name.lower())
@@ -197,11 +228,11 @@ class LibrariesThatRewrite(WithKit):
         self.assertNotEqual(default_storage.save("a", ContentFile("new")), "a")
 
 
-def make_private(row, new_name, order=("copy", "delete", "save"), text="text"):
+def make_private(row, new_name, order=("copy", "delete", "save")):
     old_name = row.file.name
     row.is_private, row.file = True, new_name
     steps = {
-        "copy": lambda: VAULT.save(new_name, ContentFile(text)),
+        "copy": lambda: VAULT.save(new_name, ContentFile("text")),
         "delete": lambda: default_storage.delete(old_name),
         "save": row.save,
     }
@@ -214,8 +245,33 @@ def public_passport(name):
     return Passport.objects.create(file=name, is_private=False)
 
 
-@override_settings(LEASEHOLD_FILES_INTERCEPT=True)
+@override_settings(LEASEHOLD_FILES_INTERCEPT=True, LEASEHOLD_FILES_QUARANTINE=60)
 class LibrariesThatMove(WithKit):
+    def test_a_row_gets_the_original_back_from_the_quarantine(self):
+        make_private(public_passport("a"), "b")
+        self.assertEqual(contents(), {"~": "text"})
+        Document.objects.create(file="a")
+        self.work()
+        self.assertEqual(contents(), {"a": "text"})
+
+    def test_a_restored_file_stays_private(self):
+        make_private(row := public_passport("a"), "a")
+        row.delete(), self.work()
+        Passport.objects.create(file="a", is_private=True)
+        self.work()
+        self.assertEqual((contents(), contents(VAULT)), ({}, {"a": "text"}))
+
+    def test_the_worker_moves_what_this_process_may_not(self):
+        with mock.patch("shutil.move", side_effect=PermissionError), self.assertLogs("leasehold", "WARNING"):
+            make_private(public_passport("a"), "b")
+        self.kit._outboxes.tick()
+        self.assertEqual(self.kit._outboxes._sent, {("files", "archive.passport.file:a")})
+
+    @override_settings(LEASEHOLD_FILES_QUARANTINE=None)
+    def test_without_a_quarantine_the_original_is_deleted(self):
+        make_private(public_passport("a"), "b")
+        self.assertEqual(contents(), {})
+
     def test_the_original_goes_at_once_in_each_order(self):
         for number, order in enumerate(itertools.permutations(["copy", "delete", "save"])):
             for old_name, new_name in (f"same{number}",) * 2, (f"old{number}", f"new{number}"):
@@ -252,10 +308,10 @@ class LibrariesThatMove(WithKit):
         self.assertEqual(stored(), [])
 
     def test_the_original_stays_while_it_is_needed(self):
-        rows = {name: public_passport(name) for name in ("changed", "respelled", "rolled back", "shared")}
+        rows = {name: public_passport(name) for name in ("no copy", "respelled", "rolled back", "shared")}
         Passport.objects.create(file="shared", is_private=False)
         Link.objects.create(file="./respelled")
-        make_private(rows["changed"], "changed", text="else")
+        make_private(rows["no copy"], "no copy", order=["delete", "save"])
         _recent.reset()
         make_private(rows["respelled"], "respelled")
         make_private(rows["shared"], "shared")

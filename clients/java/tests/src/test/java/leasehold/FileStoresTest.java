@@ -43,6 +43,23 @@ class FileStoresTest extends FileFixture {
     }
 
     @Test
+    void aPurgeLeavesNoFolderInTheQuarantine() throws Exception {
+        var quarantine = new Quarantine(site.store);
+        site.put("uploads/7/a");
+        quarantine.remove("uploads/7/a", false);
+        quarantine.remove("uploads/7/a", true);
+        assertTrue(Files.notExists(site.root.resolve(".quarantine/~/uploads")));
+        assertTrue(Files.isDirectory(site.root.resolve("uploads/7")));
+    }
+
+    @Test
+    void theReportNamesALinkThatLeavesTheStore() throws Exception {
+        var lines = site.withLinks().report();
+        lines.values().removeIf(line -> !line.startsWith("unreadable"));
+        assertEquals(List.of("volume/"), List.copyOf(lines.keySet()));
+    }
+
+    @Test
     void aSecondFileWithTheKeyTakesThePlaceOfTheFirstCopy() throws Exception {
         var quarantine = new Quarantine(site.store);
         assertEquals("the store did not have it", quarantine.remove("a", false).reason());

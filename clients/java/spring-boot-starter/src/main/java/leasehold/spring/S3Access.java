@@ -5,12 +5,14 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
 import leasehold.internal.link.Wire;
 import software.amazon.awssdk.services.s3.model.CopyObjectRequest;
 import software.amazon.awssdk.services.s3.model.GetObjectAclResponse;
 import software.amazon.awssdk.services.s3.model.Grant;
 import software.amazon.awssdk.services.s3.model.Grantee;
 import software.amazon.awssdk.services.s3.model.Permission;
+import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /**
  * Who may access an object of S3.
@@ -21,6 +23,7 @@ record S3Access(ObjectNode options) {
     /** This entry in the metadata of a quarantined object records who could read the object before. */
     static final String METADATA_KEY = "leasehold-access";
     static final S3Access PRIVATE = new S3Access(Wire.object());
+    private static final Pattern PUBLIC = Pattern.compile("public-read|authenticated-read|/groups/global/");
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final Map<Permission, String> OPTIONS = Map.of(Permission.READ, "GrantRead",
             Permission.READ_ACP, "GrantReadACP", Permission.WRITE_ACP, "GrantWriteACP",
@@ -57,6 +60,14 @@ record S3Access(ObjectNode options) {
 
     boolean isPrivate() {
         return options.isEmpty();
+    }
+
+    /** By now, the bucket may block public ACLs, or have none. */
+    boolean isRefusedBy(S3Exception error) {
+        if (error.statusCode() == 403) {
+            return PUBLIC.matcher(format()).find();
+        }
+        return !isPrivate() && "AccessControlListNotSupported".equals(error.awsErrorDetails().errorCode());
     }
 
     void applyTo(CopyObjectRequest.Builder copy) {

@@ -6,10 +6,16 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import leasehold.Store;
 import leasehold.internal.files.Quarantine;
+import leasehold.internal.link.Link;
+import leasehold.internal.text.Messages;
 import org.springframework.util.Assert;
+import org.springframework.util.StringUtils;
+import software.amazon.awssdk.core.exception.SdkClientException;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.CopyObjectRequest;
+import software.amazon.awssdk.services.s3.model.CopyObjectResult;
+import software.amazon.awssdk.services.s3.model.EncodingType;
 import software.amazon.awssdk.services.s3.model.HeadObjectResponse;
 import software.amazon.awssdk.services.s3.model.MetadataDirective;
 import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
@@ -45,7 +51,7 @@ public final class S3Store implements Store {
             return true;
         } catch (NoSuchKeyException missing) {
             // The answer to HEAD is the same if the whole bucket is missing. A listing fails in that case.
-            s3.listObjectsV2(request -> request.bucket(bucket).prefix(key).maxKeys(1));
+            s3.listObjectsV2(request -> request.bucket(bucket).prefix(key).maxKeys(1).encodingType(EncodingType.URL));
             return false;
         }
     }
@@ -61,15 +67,14 @@ public final class S3Store implements Store {
                 .destinationBucket(bucket).destinationKey(target)
                 .storageClass(old.storageClassAsString())
                 .serverSideEncryption(old.serverSideEncryptionAsString()).ssekmsKeyId(old.ssekmsKeyId());
-        if (Quarantine.originalOf(target) == null) {
-            access.applyTo(copy);
-        } else if (!access.isPrivate()) {
+        boolean isIntoQuarantine = Quarantine.originalOf(target) != null;
+        if (isIntoQuarantine && !access.isPrivate()) {
             metadata.put(S3Access.METADATA_KEY, access.format());
         }
         if (!metadata.equals(old.metadata())) {
             replaceMetadata(copy, old, metadata);
         }
-        s3.copyObject(copy.build());
+        copyWithAccess(copy.build(), isIntoQuarantine ? S3Access.PRIVATE : access);
         delete(source);
     }
 
@@ -80,19 +85,41 @@ public final class S3Store implements Store {
 
     @Override
     public void list(String folder, Consumer<Listed> each) {
-        s3.listObjectsV2Paginator(request -> request.bucket(bucket).prefix(folder)).contents()
+        // XML cannot hold a key's control characters. The SDK decodes the keys.
+        s3.listObjectsV2Paginator(request -> request.bucket(bucket).prefix(folder).encodingType(EncodingType.URL))
+                .contents()
                 .forEach(object -> each.accept(new Listed(object.key(), object.size(), object.lastModified())));
     }
 
     @Override
     public void storedVersions(String prefix, BiConsumer<String, String> each) {
-        s3.listObjectVersionsPaginator(request -> request.bucket(bucket).prefix(prefix)).versions()
-                .forEach(version -> each.accept(version.key(), version.versionId()));
+        s3.listObjectVersionsPaginator(request -> request.bucket(bucket).prefix(prefix).encodingType(EncodingType.URL))
+                .versions().forEach(version -> each.accept(version.key(), version.versionId()));
     }
 
     @Override
     public void deleteStoredVersion(String key, String version) {
         s3.deleteObject(request -> request.bucket(bucket).key(key).versionId(version));
+    }
+
+    private void copyWithAccess(CopyObjectRequest request, S3Access access) {
+        try {
+            copy(request.copy(access::applyTo));
+        } catch (S3Exception error) {
+            if (!access.isRefusedBy(error)) {
+                throw error;
+            }
+            copy(request);
+            Link.LOG.warn(Messages.RESTORED_WITHOUT_ACCESS.of(request.destinationKey(), access.format()));
+        }
+    }
+
+    /** S3 sends the status 200 before it copies, and may then give up without a word. */
+    private void copy(CopyObjectRequest request) {
+        CopyObjectResult result = s3.copyObject(request).copyObjectResult();
+        if (result == null || !StringUtils.hasText(result.eTag())) {
+            throw SdkClientException.create(Messages.COPY_UNCONFIRMED.of(request.sourceKey()));
+        }
     }
 
     private S3Access accessOf(String key) {

@@ -1,5 +1,6 @@
 package leasehold.internal.files;
 
+import java.io.File;
 import java.io.IOException;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -46,6 +47,17 @@ public final class Aliases {
                 linkKeys.add(link);
             });
         }
+    }
+
+    /** Returns each link to a folder outside the store, with its target. No listing follows such a link. */
+    Map<String, String> foldersOutside() {
+        Map<String, String> targetsByLink = new TreeMap<>();
+        links.forEach((target, leading) -> {
+            if (Links.isFolder(target) && new File(target).isAbsolute()) {
+                leading.forEach(link -> targetsByLink.put(link, target));
+            }
+        });
+        return targetsByLink;
     }
 
     /** Returns the keys whose files are used under any name, each with its reason or null. */

@@ -2,6 +2,7 @@ package leasehold.internal.files;
 
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -23,6 +24,13 @@ import leasehold.internal.text.Messages;
 
 /** The store for a folder of a file system, which {@link Store#of} returns. */
 public record FolderStore(Path root) implements Store {
+    /** A file is put into its folder this often, because a worker may remove that folder while it is empty. */
+    private static final int FOLDER_TRIES = 10;
+
+    private interface Write {
+        void to(Path path) throws IOException;
+    }
+
     @Override
     public void delete(String key) throws IOException {
         Files.deleteIfExists(pathOf(key));
@@ -43,8 +51,8 @@ public record FolderStore(Path root) implements Store {
     @Override
     public void move(String source, String target) throws IOException {
         createQuarantine();
-        Files.createDirectories(pathOf(target).getParent());
-        Files.move(pathOf(source), pathOf(target), StandardCopyOption.REPLACE_EXISTING);
+        Files.readAttributes(pathOf(source), BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+        put(target, path -> Files.move(pathOf(source), path, StandardCopyOption.REPLACE_EXISTING));
         prune(source);
     }
 
@@ -54,8 +62,7 @@ public record FolderStore(Path root) implements Store {
             Files.createDirectories(root); // Otherwise the root would be as private as the quarantine.
             createQuarantine();
         }
-        Files.createDirectories(pathOf(key).getParent());
-        Files.writeString(pathOf(key), "A test of Leasehold's quarantine.");
+        put(key, path -> Files.writeString(path, "A test of Leasehold's quarantine."));
     }
 
     @Override
@@ -158,14 +165,33 @@ public record FolderStore(Path root) implements Store {
         }
     }
 
-    /** Removes the folder of a quarantined copy once that folder is empty. */
-    private void prune(String key) {
-        if (key.startsWith(Quarantine.HIDDEN)) {
+    private void put(String key, Write write) throws IOException {
+        for (int tries = 1; ; tries++) {
             try {
-                Files.delete(pathOf(key).getParent());
-            } catch (IOException kept) {
-                Link.LOG.trace("the folder of {} stays", key);
+                Files.createDirectories(pathOf(key).getParent());
+                write.to(pathOf(key));
+                return;
+            } catch (NoSuchFileException | FileAlreadyExistsException error) {
+                if (tries == FOLDER_TRIES) {
+                    throw error;
+                }
             }
+        }
+    }
+
+    /** Removes the empty folders of a quarantined copy. An upload may count on any other folder. */
+    private void prune(String key) {
+        try {
+            for (int end = key.lastIndexOf('/'); end > 0; end = key.lastIndexOf('/', end - 1)) {
+                String folder = key.substring(0, end);
+                boolean isOurs = folder.startsWith(Quarantine.HIDDEN);
+                if (!isOurs || !Files.isDirectory(pathOf(folder), LinkOption.NOFOLLOW_LINKS)) {
+                    return;
+                }
+                Files.delete(pathOf(folder));
+            }
+        } catch (IOException kept) {
+            Link.LOG.trace("a folder of {} stays", key);
         }
     }
 

@@ -276,6 +276,8 @@ public final class Report {
 
     private void emitRemarks() {
         unreadableFolders.forEach(out);
+        aliases.foldersOutside().forEach((link, target) ->
+                out.accept(new Finding("unreadable", link, null, Messages.FOLDER_BEHIND_LINK.of(target))));
         for (String column : elsewhere.groups()) {
             String detail = Messages.KEPT_ELSEWHERE.of(elsewhere.count(column));
             out.accept(new Finding("elsewhere", column, elsewhere.size(column), detail));
