@@ -4,8 +4,10 @@
 #include "coordinator/cli/run/descendants.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -165,9 +167,35 @@ static _Noreturn void watch(struct watchdog *watchdog) {
     report_and_exit(SOCKET_FD, WATCHDOG_ENDED, watchdog->status);
 }
 
+/* A kill by leasectl's name or command line must spare this process. */
+static void rename_self(void) {
+    static const char name[] = "lease-watchdog";
+    prctl(PR_SET_NAME, name);
+    int file = open("/proc/self/cmdline", O_RDONLY | O_CLOEXEC);
+    if (file < 0)
+        return;
+    char block[512];
+    size_t total = 0;
+    for (ssize_t size; (size = read(file, block, sizeof block)) > 0;)
+        total += (size_t)size;
+    close(file);
+    if (total >= sizeof name)
+        strncpy(program_invocation_name, name, total); /* This fills the other arguments with zeros. */
+}
+
+/* Has the kernel kill the group when this process ends, even by SIGKILL. Only this process has the pipe, and the end
+ * that closes first raises the other end's signal. */
+static void tie_to_self(pid_t group) {
+    int ends[2];
+    if (pipe(ends) != 0)
+        return;
+    for (size_t i = 0; i < 2; i++)
+        if (fcntl(ends[i], F_SETOWN, -group) == 0 && fcntl(ends[i], F_SETSIG, SIGKILL) == 0)
+            fcntl(ends[i], F_SETFL, O_ASYNC);
+}
+
 static _Noreturn void watchdog_main(const struct watchdog_plan *plan, int socket) {
     setpgid(0, 0);
-    prctl(PR_SET_NAME, "lease-watchdog"); /* so that it survives "killall leasectl" */
     signal(SIGCHLD, SIG_DFL);
     if (watchdog_clock_ms() >= plan->deadline_ms)
         report_and_exit(socket, WATCHDOG_EXPIRED, 0);
@@ -179,6 +207,8 @@ static _Noreturn void watchdog_main(const struct watchdog_plan *plan, int socket
     setpgid(command, command);
     dup2(socket, SOCKET_FD);
     closefrom(SOCKET_FD + 1);
+    tie_to_self(command);
+    rename_self(); /* The command needs the arguments, so this follows the fork. */
     int64_t timeout_at_ms = plan->timeout_ms > 0 ? watchdog_clock_ms() + plan->timeout_ms : INT64_MAX;
     watch(&(struct watchdog){.group = command,
                              .status = W_EXITCODE(0, SIGKILL),

@@ -1,5 +1,6 @@
 /* A process between leasectl and a user's command, which ends all its descendants when the lease runs out.
  * It has a process group of its own, so it still acts when leasectl, or leasectl's group, is stopped or killed.
+ * If it is killed itself, the kernel kills the command's group.
  *
  * The two talk over a SOCK_SEQPACKET pair. If leasectl's end closes, they are killed at once. */
 #ifndef LEASE_CLI_WATCHDOG_H

@@ -5,6 +5,7 @@ import pty
 import shlex
 import signal
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -133,6 +134,17 @@ def test_run__ends_all_descendants_and_runs_the_next_night(stage, ctl, start, fa
     assert all(map(is_gone, descendants))
     process.send_signal(signal.SIGCONT)
     assert process.wait(60) == (-signal.SIGKILL if fault == "killed" else LOST)
+
+
+def test_run__ends_the_commands_group_if_the_watchdog_is_killed_too(start):
+    process = start("run", "both-killed", "--", "sh", "-c", "sleep 300 & echo $PPID $!; wait")
+    watchdog, child = map(int, process.stdout.readline().split())
+    command_line = Path(f"/proc/{watchdog}/cmdline")
+    eventually(lambda: command_line.read_bytes().rstrip(b"\0") == b"lease-watchdog", 10, "no kill by name finds it")
+    for number in signal.SIGSTOP, signal.SIGKILL:
+        os.kill(process.pid, number)
+        os.kill(watchdog, number)
+    eventually(lambda: is_gone(child), 10, "the script's child has ended")
 
 
 def test_run__renews_and_leaves_no_process_behind(ctl):
