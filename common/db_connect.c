@@ -158,12 +158,16 @@ static void drop_quoted(char *line) {
     *to = '\0';
 }
 
+static int connect_ms_of(const struct db_options *options) {
+    return options->connect_ms > 0 ? options->connect_ms : 5000;
+}
+
 /*
  * libpq's asynchronous connect tries the hosts in turn but has no deadline for each, so that a silent first host
  * would eat all the time. With several hosts each gets its share.
  */
 static bool open_any_host(const struct db_options *options, PGconn **ret_connection, struct error *error) {
-    int total_ms = options->connect_ms > 0 ? options->connect_ms : 5000;
+    int total_ms = connect_ms_of(options);
     PGconn *connection = start_connection(options, NULL);
     if (!connection)
         return error_set(error, ERROR_RETRY, "db_lost", "connect: out of memory");
@@ -219,17 +223,37 @@ bool db_differs_only_in_login(const char *conninfo, const char *other) {
     return is_same;
 }
 
-/* After the server has refused the login of `present`. The caller tries the one that the program started with. */
-static bool open_with_earlier_login(const struct db_options *options, const char *present, PGconn **ret_connection, struct error *error) {
-    struct db_options former = *options;
-    bool is_open = false;
-    for (size_t age = 1; !is_open && strcmp(error->code, "db_login") == 0; age++) {
+/* The tries of one connection. A proxy may refuse a password with any error, so only silence ends them early. */
+struct login_tries {
+    const struct db_options *options;
+    PGconn **ret_connection;
+    struct error *error; /* of the first try */
+    bool has_tried, is_silent;
+};
+
+static bool try_login(struct login_tries *tries, const char *conninfo) {
+    if (tries->is_silent)
+        return false;
+    struct db_options options = *tries->options;
+    struct error later = {0};
+    options.conninfo = conninfo;
+    int64_t deadline = db_deadline_after(connect_ms_of(&options));
+    bool is_open = open_any_host(&options, tries->ret_connection, tries->has_tried ? &later : tries->error);
+    tries->has_tried = true;
+    tries->is_silent = db_ms_until(deadline) == 0;
+    return is_open;
+}
+
+/* Tries `present`, and then what its file held before. The caller tries the login that the program started with. */
+static bool try_logins_since(struct login_tries *tries, const char *present) {
+    const char *first = tries->options->conninfo;
+    bool is_open = try_login(tries, present);
+    for (size_t age = 1; !is_open && present != NULL; age++) {
         char *earlier = secret_file_copy_earlier(present, age);
         if (earlier == NULL)
             break;
-        former.conninfo = earlier;
-        if (strcmp(earlier, options->conninfo) != 0 && db_differs_only_in_login(options->conninfo, earlier))
-            is_open = open_any_host(&former, ret_connection, error);
+        if (strcmp(earlier, first) != 0 && db_differs_only_in_login(first, earlier))
+            is_open = try_login(tries, earlier);
         secret_file_free(earlier);
     }
     return is_open;
@@ -242,15 +266,10 @@ bool db_open_connection(const struct db_options *options, PGconn **ret_connectio
     bool is_read = options->conninfo == NULL || secret_file_reread(options->conninfo, &changed, &unread);
     bool has_new_login = changed != NULL && db_differs_only_in_login(options->conninfo, changed);
     bool has_moved = changed != NULL && !has_new_login;
-    struct db_options renewed = *options;
-    renewed.conninfo = changed;
-    bool is_open = has_new_login && (open_any_host(&renewed, ret_connection, error) || open_with_earlier_login(options, changed, ret_connection, error));
+    struct login_tries tries = {.options = options, .ret_connection = ret_connection, .error = error};
+    bool is_open = (has_new_login && try_logins_since(&tries, changed)) || try_logins_since(&tries, options->conninfo);
     secret_file_free(changed);
-    if (is_open || (has_new_login && strcmp(error->code, "db_login") != 0))
-        return is_open;
-    if (open_any_host(options, ret_connection, error))
-        return true;
-    if (options->conninfo != NULL && open_with_earlier_login(options, options->conninfo, ret_connection, error))
+    if (is_open)
         return true;
     if (strcmp(error->code, "db_login") != 0)
         return false;

@@ -69,6 +69,15 @@ def test_database_password__is_rotated_twice_without_a_login_between(small_place
     assert_decides(login.stage, "the-file-is-ahead-again")
 
 
+def test_earlier_login__is_tried_after_a_refusal_of_any_sort(small_place, tmp_path):
+    login = Login(small_place, tmp_path)
+    successor = parse_dsn(small_place.database.login("lease_coordinator"))
+    login.database.query(f'ALTER ROLE "{successor["user"]}" CONNECTION LIMIT 0')
+    login.write(user=successor["user"], password=successor["password"])
+    login.end_sessions()
+    assert_decides(login.stage, "with-the-first-login")
+
+
 def test_database_file__that_cannot_be_followed_is_named(small_place, tmp_path):
     login = Login(small_place, tmp_path)
     login.write(password="second-secret", dbname="postgres")

@@ -76,15 +76,17 @@ static bool differs_only_in_login(const char *url, const char *other) {
     return server != NULL && other_server != NULL && strcmp(server, other_server) == 0;
 }
 
-/* The file may change before the password does. A database that it no longer names is never tried. */
-static bool open_with_earlier_login(const char *url, int deadline_ms, struct app_db **ret_db, struct error *error) {
+/* The file may change before the password does, and a proxy may refuse a password with any error. A database that the
+ * file no longer names is never tried. */
+static bool open_with_earlier_login(const char *url, int deadline_ms, struct app_db **ret_db) {
+    struct error ignored; /* The error of the present login is the one to report. */
     bool is_open = false;
     secret_file_poll();
-    for (size_t age = 1; !is_open && strcmp(error->code, "app_db_login") == 0; age++) {
+    for (size_t age = 1; !is_open; age++) {
         char *earlier = secret_file_copy_earlier(url, age);
         if (earlier == NULL)
             break;
-        is_open = differs_only_in_login(url, earlier) && app_db_open(earlier, deadline_ms, ret_db, error);
+        is_open = differs_only_in_login(url, earlier) && app_db_open(earlier, deadline_ms, ret_db, &ignored);
         secret_file_free(earlier);
     }
     return is_open;
@@ -97,8 +99,7 @@ bool app_db_open_setting(const struct options *options, const char *key, int dea
         error->kind = ERROR_RETRY; /* it was readable at the start, so it is being replaced */
         return false;
     }
-    bool is_open =
-        app_db_open(url, deadline_ms, ret_db, error) || open_with_earlier_login(url, deadline_ms, ret_db, error);
+    bool is_open = app_db_open(url, deadline_ms, ret_db, error) || open_with_earlier_login(url, deadline_ms, ret_db);
     explicit_bzero(url, strlen(url));
     free(url);
     return is_open;

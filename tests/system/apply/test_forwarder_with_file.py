@@ -112,6 +112,13 @@ def test_forwarder__works_while_its_file_is_ahead_of_the_password(place, applica
     end_sessions()
     await_forwarding(place, application, "with-a-password-that-it-has-never-used")
 
+    successor = application.add_login(f"next_{application.tag}")
+    refusal = "ACCOUNT LOCK" if application.is_mysql else "CONNECTION LIMIT 0"
+    application.admin.query(f"ALTER USER next_{application.tag} {refusal}")
+    secret.write_text(successor.url)
+    end_sessions()
+    await_forwarding(place, application, "after-a-refusal-that-is-not-about-the-password")
+
 
 @pytest.mark.parametrize("application", ["postgresql"], indirect=True)
 def test_forwarder__knows_a_refused_password_also_in_pgbouncers_words(place, application):
