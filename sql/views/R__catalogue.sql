@@ -145,6 +145,7 @@ CREATE OR REPLACE VIEW lease.finding_types (code, choices, forbids) AS VALUES
   ('check_failed', NULL::text[], NULL::text[]),
   ('starting_over', NULL::text[], NULL::text[]),
   ('awaiting_approval', '{approved,paid_elsewhere}'::text[], NULL::text[]),
+  ('approval_skipped', '{approved,paid_elsewhere}'::text[], NULL::text[]),
   ('release_in_doubt', '{follow}'::text[], NULL::text[]),
   ('redo_overpays', NULL::text[], NULL::text[]),
   ('redo_pays_carried', '{input_restored,differences_booked}'::text[], NULL::text[]),

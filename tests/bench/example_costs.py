@@ -2,6 +2,7 @@
 
 import bisect
 import contextlib
+import copy
 import datetime
 import itertools
 import os
@@ -19,6 +20,8 @@ from example_approver import Approver
 from example_shops import SERVERS, OnMysql, add_sellers, copied_shop
 from job_costs import PROGRAMS, Pass, compare, worst
 from own_corrections import add_minimum
+from pool import peak_rss_mb
+from processes import free_port
 from rounds import cpu_s, in_turn, ratio_of
 
 SALES_OF_A_SELLER = 50
@@ -268,42 +271,59 @@ def transfers(bench):
     yield worst("example_transfers_vs_none", cases)
 
 
-def serve_page(shop):
-    """Returns a function as `start_program` does. No timer runs, and Spring's page shares the process of the verbs."""
+@contextlib.contextmanager
+def shop_with_two_months(bench, framework, server, payees):
+    """Each payee's amount has changed since the earlier month. That month has the copy that its release would leave."""
+    with shop_without_sales(bench, framework, server, payees) as shop:
+        query, month = shop.database.admin.query, shop.month
+        add_sales(shop, 1)
+        query("UPDATE sale SET amount = amount + 10 + MOD(seller_id, 89)")
+        shop.month = earlier = f"{datetime.date.fromisoformat(f'{month}-01') - datetime.timedelta(days=1):%Y-%m}"
+        add_sales(shop, 1)
+        start_program(shop)("settle")
+        shop.month = month
+        seal = f"(SELECT min(seal) FROM leasehold_account WHERE run = 'settlement/royalties/{earlier}')"
+        rows = f"SELECT 'settlement/royalties/{earlier}', {seal}, seller_id, amount FROM payout WHERE period = %s"
+        query(f"INSERT INTO leasehold_due (run, seal, payee, amount) {rows}", [earlier])
+        analyze(shop, "payout, leasehold_due, leasehold_account")
+        if framework == "django":
+            shop.manage("add_staff")
+        yield shop
+
+
+def serve_page(shop, tree):
+    """Starts the example and the client of that source tree on the shop's database. Returns its reader and process."""
+    host = copy.copy(shop)
+    host.port, host.source = free_port(), tree / "examples" / shop.source.name
+    host.url = f"http://127.0.0.1:{host.port}"
     if isinstance(shop, example_spring.Example):
-        return start_program(shop, SPRING_MAIN_WEBAPPLICATIONTYPE="servlet")
-    shop.manage("add_staff")
-    shop.launch("web", shop.command("runserver", "--noreload", f"127.0.0.1:{shop.port}"), shop.environment())
-    return start_program(shop)
+        command = ["java", "-Xmx256m", "-jar", example_spring.build(host.source, tree / "clients/java")]
+    else:
+        python = [word for word in shop.python() if not str(word).startswith("PYTHONPATH=")]
+        command = ["env", f"PYTHONPATH={tree}/clients/python/src", *python, host.source / "manage.py"]
+        command += ["runserver", "--noreload", f"127.0.0.1:{host.port}"]
+        host.approval_url = lambda month: f"{host.url}/admin/shop/approval/add/?period={month}"
+    child = shop.launch(f"web-{host.port}", command, host.environment() | {"SHOP_CRON": "-"})
+    approver = Approver(host)
+    approver.wait_for_list(shop.month)
+    return approver, child.process
 
 
 def time_page(bench, framework, server):
     """Each of --contracts is a payee, in the page's month and in the one before it."""
-    with shop_without_sales(bench, framework, server, bench.sizes.contracts) as shop:
-        add_sales(shop, 1)
-        month = shop.month
-        shop.month = f"{datetime.date.fromisoformat(f'{month}-01') - datetime.timedelta(days=1):%Y-%m}"
-        add_sales(shop, 1)
-        ask, approver = serve_page(shop), Approver(shop)
-        shop.month = month
-        ask("settle")
-        shop.database.admin.query("ANALYZE TABLE payout" if isinstance(shop.database, OnMysql) else "VACUUM ANALYZE")
-        approver.wait_for_list(month)
-        ask("read_list")
-
-        def read_page():
-            began = time.monotonic()
-            page = approver.read(month)
-            assert page.number("payees") == bench.sizes.contracts and "Previous (" in page.text
-            return time.monotonic() - began
-
-        seconds = {"page": [], "list": []}
+    with shop_with_two_months(bench, framework, server, bench.sizes.contracts) as shop:
+        trees = {"now": release.ROOT, "released": release.source(release.VERSIONS["0.9.0"])}
+        approvers = {side: serve_page(shop, tree)[0] for side, tree in trees.items()}
+        seconds = {side: [] for side in trees}
         for number in range(bench.sizes.rounds):
             for side in in_turn(seconds, number):
-                seconds[side].append(read_page() if side == "page" else ask("read_list").seconds)
-    ratio, spread = ratio_of(seconds["page"], seconds["list"])
-    page_s, list_s = map(statistics.median, seconds.values())
-    return ratio, f"{spread}, {page_s:.2f} s against {list_s:.2f}"
+                began = time.monotonic()
+                page = approvers[side].read(shop.month)
+                seconds[side].append(time.monotonic() - began)
+                assert page.number("payees") == bench.sizes.contracts and "Previous (" in page.text
+    ratio, spread = ratio_of(seconds["now"], seconds["released"])
+    now_s, released_s = map(statistics.median, seconds.values())
+    return ratio, f"{spread}, {now_s:.2f} s against {released_s:.2f}"
 
 
 def approval_page(bench):
@@ -311,7 +331,26 @@ def approval_page(bench):
     for label, framework, server in cases_of(bench):
         cases[label] = time_page(bench, framework, server)
         bench.tell(f"  {label}: {cases[label][1]}")
-    yield worst("approval_page_vs_list", cases)
+    yield worst("approval_page_vs_0_9_0", cases)
+
+
+def page_megabytes(bench, server, payees):
+    with shop_with_two_months(bench, "django", server, payees) as shop:
+        approver, process = serve_page(shop, release.ROOT)
+        page = approver.read(shop.month)
+        assert approver.open(f"{page.url}&download={page.hidden_fields()['seal']}").text.count("\n") == payees + 1
+        return peak_rss_mb(process.pid)
+
+
+def approval_page_memory(bench):
+    """A JVM's size follows its heap's limit, and not its data, so only Django is measured."""
+    cases = {}
+    for label, framework, server in cases_of(bench):
+        if framework == "django":
+            small, large = (page_megabytes(bench, server, bench.sizes.contracts // part) for part in (10, 1))
+            cases[label] = large / small, f"{large:.0f} MB against {small:.0f}"
+    if cases:
+        yield worst("approval_page_memory_10x_vs_1x", cases)
 
 
 PARTS = {
@@ -322,4 +361,5 @@ PARTS = {
     "example-books-memory": lambda bench: memory(bench, "example_books_memory_10x_vs_1x", has_books=True),
     "example-memory": lambda bench: memory(bench, "example_memory_10x_vs_1x", has_books=False),
     "example-page": approval_page,
+    "example-page-memory": approval_page_memory,
 }

@@ -211,6 +211,7 @@ OUTPUTS = {
     "docs/reference/findings.md": write_page,
     **runpy.run_path(str(ROOT / "tools/findings/transfer_states.py"))["OUTPUTS"],
     **runpy.run_path(str(ROOT / "tools/findings/shared_sql.py"))["OUTPUTS"],
+    **runpy.run_path(str(ROOT / "tools/findings/approval_page.py"))["OUTPUTS"],
     **runpy.run_path(str(ROOT / "tools/findings/entities.py"))["OUTPUTS"],
 }
 

@@ -30,15 +30,17 @@ class Page(NamedTuple):
 
 
 class Approver:
-    def __init__(self, shop: Shop) -> None:
+    def __init__(self, shop: Shop, name: str = APPROVER, headers: dict[str, str] | None = None) -> None:
         self._shop = shop
+        self._name = name
+        self._headers = {"Accept": "text/html"} | (headers or {})
         self._http = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor())
 
     def read(self, month: str) -> Page:
         """Logs in if the application asks for that."""
-        page = self._open(self._shop.approval_url(month))
+        page = self.open(self._shop.approval_url(month))
         if 'name="password"' in page.text:
-            return self._open(page.url, page.hidden_fields() | {"username": APPROVER, "password": self._shop.password})
+            return self.open(page.url, page.hidden_fields() | {"username": self._name, "password": self._shop.password})
         return page
 
     def wait_for_list(self, month: str) -> Page:
@@ -46,14 +48,14 @@ class Approver:
         return self.read(month)
 
     def approve(self, page: Page) -> None:
-        answer = self._open(page.url, page.hidden_fields())
-        if f"Approved by {APPROVER}" not in answer.text:
+        answer = self.open(page.url, page.hidden_fields())
+        if not re.search(f"Approved by [^<]*{self._name}", answer.text):
             raise RuntimeError(f"the approval at {page.url} has failed with the status {answer.status}")
 
-    def _open(self, url: str, form: dict[str, str] | None = None) -> Page:
+    def open(self, url: str, form: dict[str, str] | None = None) -> Page:
         body = urllib.parse.urlencode(form).encode() if form else None
         try:
-            with self._http.open(urllib.request.Request(url, body, {"Accept": "text/html"}), timeout=60) as answer:
+            with self._http.open(urllib.request.Request(url, body, self._headers), timeout=60) as answer:
                 return Page(answer.status, answer.url, answer.read().decode())
         except urllib.error.HTTPError as error:
             return Page(error.code, url, error.read().decode())

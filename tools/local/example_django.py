@@ -49,7 +49,7 @@ class Example(Shop):
         self.manage("migrate", login=OWNER)
 
     def approval_url(self, month: str) -> str:
-        return f"{self.url}/admin/shop/approval/add/?period={month}"
+        return f"{self.url}/admin/shop/approval/?period={month}"
 
     def fill(self) -> None:
         self.manage("fill_shop")

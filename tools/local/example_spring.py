@@ -29,9 +29,9 @@ BOTH = """<project>
 """
 
 
-def build(source: Path) -> Path:
+def build(source: Path, client: Path = CLIENT) -> Path:
     """The application's jar. It is built outside the checkout, and again only after a change."""
-    folders = {"client": CLIENT, "shop": source}
+    folders = {"client": client, "shop": source}
     digest = hashlib.sha256()
     for folder in folders.values():
         for path in sorted(folder.rglob("*")):

@@ -1,5 +1,5 @@
 # mypy: allow-subclassing-any, allow-untyped-decorators
-"""The approval page, which takes the place of the admin's form for a new Approval."""
+"""The approval page, which takes the place of the admin's list of approvals."""
 
 from django.contrib import admin
 
@@ -11,6 +11,7 @@ from shop.models import Approval, Seller
 class RoyaltiesAdmin(ApprovalAdmin):
     job = "royalties"
     permission = "shop.add_approval"
+    read_permission = "shop.view_approval"
     currency = "KRW"
 
     def payee_names(self, payees: list[str]) -> dict[int, str]:

@@ -147,7 +147,8 @@ LANGUAGE plpgsql AS $$
 DECLARE
   v_finding constant text := lease.finding_in(c.why);
   v_patience constant interval := CASE WHEN c.code = 'waiting' AND v_finding = 'awaiting_approval'
-    THEN coalesce((c.payload::json ->> 'approve_ms')::bigint * interval '1 ms', interval '7 days') END;
+    THEN coalesce((c.payload::json ->> 'approve_ms')::bigint * interval '1 ms', interval '7 days')
+    WHEN c.code = 'waiting' AND v_finding = 'approval_skipped' THEN interval '0' END;
   v_cause constant text := CASE c.code WHEN 'unprotected'
     THEN concat(lease.without_finding(c.why), '. The total of ', c.subject, ' may be wrong already: check it', ' [' || v_finding || ']')
     ELSE c.why END;

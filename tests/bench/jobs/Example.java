@@ -77,7 +77,6 @@ class Example implements CommandLineRunner {
                 case "settle" -> beans.getBean(Royalties.class).settle();
                 case "settle_plainly" -> beans.getBean(PlainRoyalties.class)
                         .settle(new PlainJob(month, beans.getBean(TransactionTemplate.class)));
-                case "read_list" -> beans.getBean(Leasehold.class).job("royalties", month).sealedList().orElseThrow();
                 case "send" -> send(month);
                 case "send_plainly" -> sendPlainly(month);
                 default -> throw new IllegalArgumentException(verb);

@@ -35,11 +35,6 @@ def settle_plainly(month):
     jobs.totals(chunk)
 
 
-def read_list(month):
-    with leasehold.Client() as client:
-        assert client.sealed_list("royalties", month)
-
-
 def send(month):
     with leasehold.Client() as client:
         Approval.objects.create(period=month, seal=client.result_of("royalties", month).seal)
@@ -59,7 +54,7 @@ def send_plainly(month):
         assert all(threads.map(pay, Payout.objects.all()))
 
 
-VERBS = {function.__name__: function for function in (settle, settle_plainly, read_list, send, send_plainly)}
+VERBS = {function.__name__: function for function in (settle, settle_plainly, send, send_plainly)}
 for verb, month in map(str.split, sys.stdin):
     began = time.monotonic()
     VERBS[verb](month)

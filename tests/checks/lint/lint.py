@@ -27,7 +27,7 @@ SHALLOW = tuple(f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config"
 INCLUDE = re.compile(r'#\s*include ["<](?:[^">]*/)?([^">]+)')
 RUFF_CONFIG = f"--config={ROOT}/ruff.toml"
 PYTHON_CLIENT = "clients/python/src/leasehold"
-GENERATED = ("_messages.py", "Messages.java")  # a line for each message of the catalogue
+GENERATED = ("_messages.py", "Messages.java", "page_rules.py", "PageRules.java")  # a line for each message or rule
 LANGUAGES = {
     ".c": "c",
     ".h": "c",

@@ -321,7 +321,7 @@ class Year(JobHosts):
         def is_awaited(_):
             asked = "SELECT 1 FROM lease.period_report r WHERE strpos(r::text, %s) > 0"
             periods = self.ctl("jobs", f"settlement/{self.job}-transfers", "-o", "json").json
-            is_shown = (older, "awaiting_approval") in {(one["period"], one["state"]) for one in periods}
+            is_shown = (older, "owed") in {(one["period"], one["state"]) for one in periods}
             new = self.seal_of(older)
             return is_shown and new != seal and self.place.database.query(asked, (f"its seal is {new}",))
 

@@ -366,8 +366,9 @@ class Client:
         if not calendar and "/" in str(period):
             raise ValueError(f"invalid period {period!r}: the name of a period that is released has no slash")
         label, sealed_job = f"{kind}/{check_name(name, NAME_BYTES)}", f"{kind}/{after}"
-        release = Release(label, sealed_job, Outbox(to))
-        approval = ReleaseApproval(sealed_job, approved, functools.partial(self._report, kind))
+        report = functools.partial(self._report, kind)
+        approval = ReleaseApproval(sealed_job, approved, report, keeps_order=calendar is not None)
+        release = Release(label, sealed_job, Outbox(to), approval)
         within_s = approve_within.total_seconds() if isinstance(approve_within, timedelta) else approve_within
         job = JobSpec(
             kind=kind,

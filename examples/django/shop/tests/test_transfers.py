@@ -19,7 +19,7 @@ from shop.models import Sale, Seller
 from shop.transfers import release_royalties, sender
 
 pytestmark = pytest.mark.django_db(transaction=True)
-PAGE = "/admin/shop/approval/add/?period=2026-06"
+PAGE = "/admin/shop/approval/?period=2026-06"
 TRANSFER = leasehold.Transfer("settlement/royalties/2026-06/17", "2026-06", "17", Decimal(700), "a-key")
 
 
@@ -45,7 +45,7 @@ def seal(leasehold_kit: Kit, client: Client) -> str:
     leasehold_kit.set_time(datetime.fromisoformat("2026-07-02T00:00+09:00"))
     assert client.get(PAGE).status_code == 404
     settle_royalties()
-    return str(client.get(PAGE).context["sealed"].seal)
+    return str(client.get(PAGE).context["review"].seal)
 
 
 @pytest.fixture

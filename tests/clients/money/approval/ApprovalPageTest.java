@@ -64,6 +64,7 @@ class ApprovalPageTest {
         InMemoryUserDetailsManager staff() {
             return new InMemoryUserDetailsManager(
                     User.withUsername("ann").password("{noop}secret").roles("APPROVER").build(),
+                    User.withUsername("cy").password("{noop}secret").roles("APPROVER").build(),
                     User.withUsername("bob").password("{noop}secret").roles("SUPPORT").build());
         }
     }
@@ -119,13 +120,46 @@ class ApprovalPageTest {
             assertThat(ask("ann", get(PAGE + "&download=" + seal)).getStatus()).isEqualTo(200);
             assertThat(page.isApproved(result)).isFalse();
 
-            jdbc.update("UPDATE seller SET account = 'new'; COMMIT"); // The approval covers this one.
+            jdbc.update("UPDATE seller SET account = 'new'; COMMIT");
+            MockHttpServletResponse refusal = ask("ann", form(token, seal));
+            assertThat(refusal.getStatus()).isEqualTo(409);
+            String accounts = refusal.getContentAsString().split("name=\"accounts\" value=\"")[1].split("\"")[0];
             for (int click = 0; click < 2; click++) {
-                assertThat(ask("ann", form(token, seal)).getStatus()).isEqualTo(303);
+                assertThat(ask("ann", form(token, seal).param("accounts", accounts)).getStatus()).isEqualTo(303);
             }
             assertThat(page.isApproved(result)).isTrue();
             assertThat(accountsPaidBy(beans.getBean(TestLeasehold.class))).containsExactly("new");
-            assertThat(ask("ann", get(PAGE)).getContentAsString()).contains("Approved by ann", "2026-06 (approved)");
+            assertThat(ask("ann", get(PAGE)).getContentAsString()).contains("Approved by ann", "2026-06 (released)");
+            assertThat(ask("ann", form(token, seal).param("withdraw", "1")).getStatus()).isEqualTo(409);
+        });
+    }
+
+    @Test
+    void twoApproversAReaderAndTheManualsPayday() {
+        page.approvals(2).readerRole("SUPPORT").approverName(user -> user.getName() + "@shop");
+        secured.withUserConfiguration(Kit.class).withBean(ApprovalPage.class, () -> page).run(beans -> {
+            connectTo(beans);
+            var jdbc = new JdbcTemplate(beans.getBean(DataSource.class));
+            PeriodResult result = settle(beans.getBean(Leasehold.class), jdbc);
+            jdbc.execute("CREATE TABLE sign_off (seal varchar(64), approver varchar(100))");
+            Cookie token = ask("ann", get(PAGE)).getCookie("leasehold_csrf");
+            ask("ann", form(token, result.seal()));
+            ask("ann", form(token, result.seal()));
+            assertThat(ask("bob", form(token, result.seal())).getStatus()).isEqualTo(403);
+            assertThat(ask("bob", get(PAGE)).getContentAsString()).contains("by ann@shop.").doesNotContain("\"post\"");
+            assertThat(new Payday(page).isDue(result)).isFalse();
+            ask("cy", form(token, result.seal()));
+            assertThat(new Payday(page).isDue(result)).isTrue();
+            assertThat(ask("cy", form(token, result.seal()).param("withdraw", "1")).getStatus()).isEqualTo(303);
+            assertThat(page.isApproved(result)).isFalse();
+
+            JobCall future = beans.getBean(Leasehold.class).job("정산", "2999-01").reads().output("payout.period");
+            future.seal("payee", "amount").execute(job ->
+                    job.step("pay", () -> jdbc.update("INSERT INTO payout VALUES ('2999-01', 'a', 1)")));
+            PeriodResult early = future.result().orElseThrow();
+            jdbc.update("INSERT INTO sign_off VALUES (?, 'a'), (?, 'b'); COMMIT", early.seal(), early.seal());
+            assertThat(page.isApproved(early)).isTrue();
+            assertThat(new Payday(page).isDue(early)).isFalse();
         });
     }
 

@@ -1,6 +1,6 @@
 """Tests of ApprovalAdmin, which run in a copy of examples/django on SQLite."""
 
-from datetime import datetime
+from datetime import date, datetime
 from decimal import Decimal
 
 import pytest
@@ -9,13 +9,16 @@ from django.contrib.auth.models import Permission, User
 from django.core.exceptions import ImproperlyConfigured
 from django.db import connection
 from django.test import Client
+from django.utils import timezone
 from shop.admin import RoyaltiesAdmin
 from shop.jobs import settle_royalties
 from shop.models import Approval, Sale, Seller
+from shop.payday import is_due
+from shop.transfers import release_royalties
 
 import leasehold
 
-PAGE = "/admin/shop/approval/add/"
+PAGE = "/admin/shop/approval/"
 
 
 def logged_in(name, permission, **options):
@@ -33,7 +36,10 @@ def settle_june(leasehold_kit):
     settle_royalties()
 
 
-@pytest.mark.parametrize(("option", "value"), [("job", ""), ("permission", ""), ("permission", "add_approval")])
+@pytest.mark.parametrize(
+    ("option", "value"),
+    [("job", ""), ("permission", ""), ("permission", "add_approval"), ("read_permission", "view"), ("approvals", 0)],
+)
 def test_page__refuses_to_start_without_its_options(option, value):
     with pytest.raises(ImproperlyConfigured, match=f"as in {option} ="):
         admin.AdminSite().register(Approval, RoyaltiesAdmin, **{option: value})
@@ -49,7 +55,7 @@ def test_page__lets_only_the_named_permission_approve_the_seal_that_it_shows(lea
     shown = ann.get(PAGE)
     assert "&lt;b&gt;" in shown.text and "<b>" not in shown.text
 
-    form = {"seal": shown.context["sealed"].seal}
+    form = {"seal": shown.context["review"].seal}
     assert "login" in Client().post(PAGE, form).url
     assert logged_in("bob", "add_approval").post(PAGE, form).status_code == 403
     assert logged_in("cy", "view_group", enforce_csrf_checks=True).post(PAGE, form).status_code == 403
@@ -62,7 +68,29 @@ def test_page__lets_only_the_named_permission_approve_the_seal_that_it_shows(lea
 
     assert "Approved by ann" in ann.post(PAGE, form, follow=True).text
     assert "Approved by ann" in logged_in("di", "view_group").post(PAGE, form, follow=True).text
-    assert form["seal"] in ann.get("/admin/shop/approval/").text
+
+    reader, withdrawal = logged_in("ed", "view_approval"), form | {"withdraw": "1"}
+    assert "Approved by ann" in reader.get(PAGE).text and 'id="withdraw"' not in reader.get(PAGE).text
+    assert reader.post(PAGE, withdrawal).status_code == 403
+    assert logged_in("fay", "view_user").get(PAGE).status_code == 403
+    assert ann.post(PAGE, withdrawal).status_code == 302
+    assert release_royalties() is leasehold.Outcome.NOT_READY
+    ann.post(PAGE, form)
+    assert release_royalties() is leasehold.Outcome.FINISHED
+    assert ann.post(PAGE, withdrawal).status_code == 409 and Approval.objects.exists()
+
+
+@pytest.mark.django_db(transaction=True)
+def test_manuals_payday(leasehold_kit, monkeypatch):
+    settle_june(leasehold_kit)
+    with leasehold.Client() as client:
+        result = client.result_of("royalties", "2026-06")
+    monkeypatch.setattr(timezone, "localdate", lambda: date(2026, 7, 25))
+    assert not is_due(result)
+    logged_in("ann", "add_approval").post(PAGE, {"seal": result.seal})
+    assert is_due(result)
+    monkeypatch.setattr(timezone, "localdate", lambda: date(2026, 7, 24))
+    assert not is_due(result)
 
 
 @pytest.mark.django_db(transaction=True)

@@ -16,23 +16,29 @@ from .._job.store.plan import Plan
 from .._outbox import Outbox
 from .._wire import Json, encode, fields
 from . import names
+from .approval_row import ApprovalRow
 from .due_amounts import Due
 from .preview import NO_CURRENCY, ZERO, add_up
+from .release_approval import ReleaseApproval
 from .sealed_copy import SealedCopy
 
 
 class Release:
-    def __init__(self, label: str, sealed_job: str, transfers: Outbox) -> None:
+    def __init__(self, label: str, sealed_job: str, transfers: Outbox, approval: ReleaseApproval) -> None:
         """`label` and `sealed_job` include the kind, as in settlement/royalties."""
         self._label = label
         self._sealed_job = sealed_job
         self._outbox = transfers
+        self._approval = approval
         self._compared_seals = set[str]()
         """The seals that this call has compared with their rows."""
 
     def copy(self, chunk: Chunk) -> object:
         """The first step copies all amounts in one chunk."""
         copy = self._approved_copy(chunk)
+        row = ApprovalRow(sql.driver_of(chunk.connection), copy.run)
+        if not row.mark_released(copy.seal, self._approval.seen_counts[chunk.period]):
+            raise NotCommitted(messages.APPROVAL_WITHDRAWN(copy.run))
         if copy.make():
             self._compared_seals.add(copy.seal)
         return DONE

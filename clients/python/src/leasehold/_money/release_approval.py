@@ -7,28 +7,53 @@ from .._job.checks.late_changes import LateChangeCheck, holding_jobs, report_una
 from .._job.chunks import require_boolean
 from .._job.result import PeriodResult
 from .._job.sealing.sealed_rows import SealedRows
-from .._job.store import release_note
+from .._job.store import job_table, release_note
 from .._job.store.calendar_row import CalendarRow
+from .._job.store.job_row import PeriodState
 from .._job.store.job_store import JobStore
 from .._job.store.plan import Plan
 from .._job.transactions import Transactions
 from .._reason import Reason
 from .._wire import Json, reason_of
 from . import differences, redo_doubts
+from .approval_row import ApprovalRow
+
+LATER_MAX = 31  # The application is asked about so many later periods, which is a month of days.
 
 
 class ReleaseApproval:
     def __init__(
-        self, sealed_job: str, approved: Callable[[PeriodResult], bool], report: Callable[[str, Json], Json]
+        self,
+        sealed_job: str,
+        approved: Callable[[PeriodResult], bool],
+        report: Callable[[str, Json], Json],
+        *,
+        keeps_order: bool,
     ) -> None:
         """`sealed_job` includes the kind. `report` takes a lease's name, which does not."""
         self._sealed_job = sealed_job
         self._approved = approved
         self._report = report
+        self._keeps_order = keeps_order
+        self.seen_counts: dict[str, int] = {}
+        """Each period's count of decisions before the application was last asked. approval_row.py explains it."""
 
     def find_obstacle(self, period: str, transactions: Transactions) -> Reason | None:
         run = f"{self._sealed_job}/{period}"
-        plan = JobStore(run).read_period(transactions).plan
+        with transactions.on_driver() as driver:
+            plan = JobStore(run).read_period_in(driver).plan
+            row = ApprovalRow(driver, run)
+        self.seen_counts[period] = row.count
+        obstacle = self._decide(period, plan, transactions)
+        # The wait for a comparison ends by itself, so the approval page must not call the money held.
+        code = (obstacle.code or "") if obstacle and obstacle != messages.RELEASE_UNCOMPARED.reason(run) else ""
+        if code != row.read_obstacle(plan):
+            with transactions.on_driver() as driver:
+                ApprovalRow(driver, run).write_obstacle(plan, code)
+        return obstacle
+
+    def _decide(self, period: str, plan: Plan, transactions: Transactions) -> Reason | None:
+        run = f"{self._sealed_job}/{period}"
         if plan.seal is None or plan.seal_fault:
             return None  # The first step will fail, so nobody should be asked to approve the period.
         if late_doubt := self._find_late_doubt(period, plan, transactions):
@@ -41,8 +66,22 @@ class ReleaseApproval:
         if plan.has_statement and self._pays_debtor(period, transactions, takes_back=is_approved):
             hold = messages.RELEASE_OUTDATED.reason(run)
         if not is_approved:
-            return _find_edit(run, plan, transactions) or messages.AWAITING_APPROVAL.reason(run, plan.seal)
+            return _find_edit(run, plan, transactions) or self._explain_wait(period, plan.seal, transactions)
         return hold
+
+    def _explain_wait(self, period: str, seal: str, transactions: Transactions) -> Reason:
+        """Waiting is normal, unless somebody has approved a later period, and expects its money to leave."""
+        run = f"{self._sealed_job}/{period}"
+        states = job_table.read_period_states(transactions, self._sealed_job) if self._keeps_order else {}
+        finished = sorted(name for name, state in states.items() if name > period and state is PeriodState.FINISHED)
+        for later in finished[-LATER_MAX:]:
+            later_run = f"{self._sealed_job}/{later}"
+            with transactions.on_driver() as driver:
+                plan = JobStore(later_run).read_period_in(driver).plan
+                is_unreleased = plan.seal and not release_note.read(driver, later_run).exists
+            if is_unreleased and self._is_approved(later, plan, transactions):
+                return messages.APPROVAL_SKIPPED.reason(later_run, run, seal)
+        return messages.AWAITING_APPROVAL.reason(run, seal)
 
     def _is_approved(self, period: str, plan: Plan, transactions: Transactions) -> bool:
         with transactions.begin():

@@ -9,7 +9,7 @@ from .._job.store import job_table, schema, shared_sql
 from .._job.store.job_row import PeriodState
 from .._job.store.job_store import JobStore
 from .._job.transactions import Transactions
-from . import tables
+from . import approval_row, tables
 
 
 class ReleasePreparation:
@@ -25,6 +25,8 @@ class ReleasePreparation:
         with transactions.on_driver() as driver:
             tables.require_current_table(driver)
         JobStore(self._label).read_or_create(transactions)
+        with transactions.on_driver() as driver:
+            approval_row.register_release(driver, self._sealed_job, self._label.partition("/")[2], self._transfer_kind)
 
     def _require_outbox(self, transactions: Transactions, failures: EarlyFailureReporter) -> None:
         """A copy of the database has a held outbox. It is refused here, before the coordinator hears of it."""

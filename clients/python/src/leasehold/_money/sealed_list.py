@@ -105,11 +105,11 @@ def read_list(database: Source, job: str, period: str) -> SealedList | None:
         negatives=tuple(payment for payment in payments if payment.amount < 0),
         preview=preview,
         doubts=tuple(plan.doubts),
-        warnings=_warnings_of(job, plan),
+        warnings=warnings_of(job, plan),
     )
 
 
-def _warnings_of(job: str, plan: Plan) -> tuple[str, ...]:
+def warnings_of(job: str, plan: Plan) -> tuple[str, ...]:
     warnings = plan.late.to_warnings() if plan.late else []
     if plan.older_version:
         warnings.append(plan.older_version)

@@ -6,7 +6,7 @@ from django.core.management import BaseCommand, CommandError
 
 
 class Command(BaseCommand):
-    help = "Adds two logins for a trial, with the password in SHOP_PASSWORD: ann may approve a month, and bob may not."
+    help = "Adds two logins for a trial, with the password in SHOP_PASSWORD: ann may approve a month, and bob read it."
 
     def handle(self, *args: object, **options: object) -> None:
         if not (password := os.environ.get("SHOP_PASSWORD")):

@@ -79,6 +79,10 @@ class Accounts:
         self._keep_unconfirmed_out(run, seal)
         return None
 
+    def marks_query(self) -> str:
+        """Returns a query for each payee, with the mark of the present account."""
+        return f"SELECT {self._as_text('payee')} AS payee, {self._mark_expression()} AS mark FROM {self._declared}"
+
     def note_unconfirmed(self, run: str, payee: str, approved_mark: str) -> None:
         """Until a person has answered the change, later seals of the job get the mark that was approved before it."""
         insert = f"INSERT INTO {self._table} (run, seal, payee, account) VALUES (%s, %s, %s, %s)"

@@ -58,6 +58,11 @@ class StatementRows:
         query = f"SELECT {', '.join(StatementRow._fields)} FROM {self._table} WHERE run = %s AND {condition}"
         return [StatementRow(*row) for row in sql.texts(self._driver, query, self._run, *values)]
 
+    def payable_query(self) -> Query:
+        """Returns a query for what the rows pay, with the columns of a sealed list."""
+        rows = f"{self._table} WHERE run = {sql.mark_of(self._driver)}"
+        return f"SELECT payee AS sealed_payee, paid AS sealed_amount FROM {rows}", [self._run]
+
     def narrow(self, payees: PayeeRange) -> PayeeRange:
         return payees.narrowed(self._driver, f"{self._table} WHERE run = %s", self._run)
 

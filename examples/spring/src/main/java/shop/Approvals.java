@@ -9,7 +9,7 @@ import org.springframework.context.annotation.Configuration;
 class Approvals {
     @Bean
     ApprovalPage approvalPage(Sellers sellers) {
-        return new ApprovalPage("royalties").role("APPROVER").currency("USD")
+        return new ApprovalPage("royalties").role("APPROVER").readerRole("SUPPORT").currency("USD")
                 .payeeNames(ids -> sellers.findAllById(ids.stream().map(Long::valueOf).toList()).stream()
                         .collect(Collectors.toMap(Seller::getId, Seller::getName)));
     }

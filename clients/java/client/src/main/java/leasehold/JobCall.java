@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -49,6 +50,7 @@ import leasehold.internal.job.store.JobStore;
 import leasehold.internal.link.AbandonedException;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.ApprovalStore;
 import leasehold.internal.money.Differences;
 import leasehold.internal.money.Release;
 import leasehold.internal.money.ReleaseApproval;
@@ -350,7 +352,7 @@ public final class JobCall {
         Reporter aboutSealedJob = (name, data) -> send(after + "/" + name, data);
         var differences = new Differences(sealedJob, client.backend.releasedTables(), aboutSealedJob);
         var approval = new ReleaseApproval(Objects.requireNonNull(approved), aboutSealedJob, differences,
-                () -> findLateChangeCheck(sealedJob, aboutSealedJob));
+                () -> findLateChangeCheck(sealedJob, aboutSealedJob), calendar != null, new ConcurrentHashMap<>());
         var release = new Release(releaseJob, sealedJob, outbox, to, client.backend.transferTables(), approval);
         JobOutcome outcome = execute(release::work, release);
         if (!client.stopping.isRequested()) {
@@ -374,14 +376,9 @@ public final class JobCall {
     }
 
     /** For framework integrations: the job's periods, as an approval page needs them. */
-    public SealedPeriods sealedPeriods() {
+    public SealedPeriods sealedPeriods(ApprovalStore approvals) {
         JobStore store = storeOf(client, new Application() { }, source(), kind, job);
-        return new SealedPeriods(store, client.backend.releasedTables());
-    }
-
-    /** For framework integrations: the books of the job with this name and kind. */
-    public Books books() {
-        return client.books(kind, job);
+        return new SealedPeriods(store, client.backend.releasedTables(), approvals);
     }
 
     /** Returns null unless this process knows the job that this release follows, and a change would hold a period. */

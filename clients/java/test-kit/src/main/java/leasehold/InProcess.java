@@ -56,8 +56,9 @@ final class InProcess implements Backend {
     final MemoryTransfers transfers = new MemoryTransfers(this, jobs);
     private final MemoryRows books = new MemoryRows(this);
     private final MemoryEntries entries = new MemoryEntries(books);
-    private final BookTables bookTables =
-            new BookTables(entries, new MemoryStatements(books), new MemoryAccounts(books), List.of());
+    private final MemoryStatements statements = new MemoryStatements(books);
+    private final MemoryAccounts accounts = new MemoryAccounts(books);
+    private final BookTables bookTables = new BookTables(entries, statements, accounts, List.of());
     /** For each run, how often a test has edited its rows, and after how many more chunks it crashes. */
     final Map<String, Integer> edits = new ConcurrentHashMap<>();
     final Map<String, AtomicInteger> crashes = new ConcurrentHashMap<>();
@@ -179,7 +180,7 @@ final class InProcess implements Backend {
 
     @Override
     public ReleasedTables releasedTables() {
-        return new MemoryReleases(transfers, entries);
+        return new MemoryReleases(transfers, entries, statements, accounts);
     }
 
     @Override

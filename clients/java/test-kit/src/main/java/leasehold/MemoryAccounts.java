@@ -31,6 +31,23 @@ final class MemoryAccounts extends AccountTable {
     }
 
     @Override
+    public boolean deleteApproval(Connection connection, String run, String seal) {
+        boolean hadApproval = hasApproval(connection, run, seal);
+        approversByRun.put(run, seal, null);
+        return hadApproval;
+    }
+
+    @Override
+    public String findOtherApprover(Connection connection, String run, String seal) {
+        return approversByRun.of(run).entrySet().stream().filter(approval -> !approval.getKey().equals(seal))
+                .map(Map.Entry::getValue).findFirst().orElse(null);
+    }
+
+    Map<String, String> marksOf(String seal) {
+        return seal == null ? Map.of() : marksBySeal.of(seal);
+    }
+
+    @Override
     public boolean hasMarks(Connection connection, String run, String seal) {
         return !marksBySeal.of(seal).isEmpty();
     }

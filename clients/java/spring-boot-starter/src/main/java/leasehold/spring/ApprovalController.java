@@ -11,8 +11,6 @@ import leasehold.internal.text.Messages;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.http.HttpStatus;
 import org.springframework.security.access.AccessDeniedException;
-import org.springframework.security.access.hierarchicalroles.NullRoleHierarchy;
-import org.springframework.security.access.hierarchicalroles.RoleHierarchy;
 import org.springframework.security.authentication.AnonymousAuthenticationToken;
 import org.springframework.security.core.Authentication;
 import org.springframework.security.core.context.SecurityContextHolder;
@@ -22,14 +20,17 @@ import org.springframework.web.servlet.mvc.method.RequestMappingInfo;
 import org.springframework.web.servlet.mvc.method.annotation.RequestMappingHandlerMapping;
 
 /** The route of one {@link ApprovalPage}. It checks the user itself, so it does not rely on the application's rules. */
-record ApprovalController(ApprovalPage page, JobCall job, RoleHierarchy roles) {
+record ApprovalController(ApprovalPage page, JobCall job, ApprovalAccess access) {
     static final String ROUTES = "requestMappingHandlerMapping";
+    private static final String NAMELESS = "You cannot approve, because your login has no name that could be recorded. "
+            + "Ask a developer to give the ApprovalPage an approverName.";
+    private static final String SESSION_ENDED = "Nothing was stored, because your session had ended. Read the page, "
+            + "and press the button again.";
 
     /** Each method is registered alone, so that Spring refuses a path that one of the application's routes has. */
     static void serve(ConfigurableListableBeanFactory beans, ApprovalPage page, JobCall job) {
         var routes = beans.getBean(ROUTES, RequestMappingHandlerMapping.class);
-        RoleHierarchy roles = beans.getBeanProvider(RoleHierarchy.class).getIfUnique(NullRoleHierarchy::new);
-        var controller = new ApprovalController(page, job, roles);
+        var controller = new ApprovalController(page, job, new ApprovalAccess(beans));
         var handle = ClassUtils.getMethod(
                 ApprovalController.class, "handle", HttpServletRequest.class, HttpServletResponse.class);
         for (RequestMethod method : List.of(RequestMethod.GET, RequestMethod.POST)) {
@@ -44,32 +45,34 @@ record ApprovalController(ApprovalPage page, JobCall job, RoleHierarchy roles) {
             throw new AccessDeniedException("the approval page needs a login");
         }
         response.setHeader("Cache-Control", "no-store");
-        if (!isApprover(user)) {
-            refuse(response, "This page needs a login with " + page.authority + ".");
-        } else if (request.getMethod().equals("POST") && !ApprovalToken.isValid(request)) {
-            refuse(response, "Nothing was approved, because the form was not this page's. Allow cookies, and open the "
+        boolean isPost = request.getMethod().equals("POST");
+        boolean isApprover = access.has(user, page.authority);
+        if (!isApprover && (isPost || !access.has(user, page.readerAuthority))) {
+            refuse(response, "This needs a login with " + page.authority + ".");
+            return;
+        }
+        access.requireFactors(user, request);
+        String approver = isApprover ? ApprovalAccess.nameOf(user, page) : "";
+        if (isPost && approver.isEmpty()) {
+            refuse(response, NAMELESS);
+        } else if (isPost && !ApprovalToken.isValid(request)) {
+            refuse(response, "Nothing was stored, because the form was not this page's. Allow cookies, and open the "
                     + "page again.");
+        } else if (isApprover && approver.isEmpty()) {
+            answer(new ApprovalRequest(page, job, approver, request, response), NAMELESS);
         } else {
-            answer(request, response, user);
+            boolean hasEnded = request.getParameter(ApprovalSessionFilter.ENDED) != null;
+            answer(new ApprovalRequest(page, job, approver, request, response), hasEnded ? SESSION_ENDED : null);
         }
     }
 
-    private boolean isApprover(Authentication user) {
-        if (user == null || !user.isAuthenticated()) {
-            return false;
-        }
-        return roles.getReachableGrantedAuthorities(user.getAuthorities()).stream()
-                .anyMatch(granted -> page.authority.equals(granted.getAuthority()));
-    }
-
-    private void answer(HttpServletRequest request, HttpServletResponse response, Authentication user)
-            throws IOException {
+    private void answer(ApprovalRequest request, String notice) throws IOException {
         try {
-            new ApprovalRequest(page, job.sealedPeriods(), request, response).answer(user.getName());
+            request.answer(notice);
         } catch (LeaseException error) {
             Link.LOG.error("the approval page of {} has failed", page.job, error);
             new ApprovalHtml("Payouts of " + page.job).error(Messages.PAGE_FAILED.of(error.getMessage()))
-                    .send(response, HttpStatus.INTERNAL_SERVER_ERROR);
+                    .send(request.response(), HttpStatus.INTERNAL_SERVER_ERROR);
         }
     }
 

@@ -6,8 +6,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import leasehold.SealedList;
+import leasehold.internal.money.PageRules;
+import leasehold.internal.money.PageTables.Cell;
+import leasehold.internal.money.PageTables.Table;
 import leasehold.internal.money.Review;
+import leasehold.internal.money.Rule;
 import org.springframework.http.HttpStatus;
 import org.springframework.web.util.HtmlUtils;
 import org.springframework.web.util.UriUtils;
@@ -21,101 +24,70 @@ final class ApprovalHtml {
             <head>
             <meta charset="utf-8">
             <meta name="viewport" content="width=device-width, initial-scale=1">
-            <title>%1$s</title>
+            <title>%s</title>
             <style>
-              :root { color-scheme: light dark; font-family: system-ui, sans-serif; line-height: 1.4; }
-              body { max-width: 60rem; margin: 2rem auto; padding: 0 1rem; }
-              h1 { font-size: 1.5rem; }
-              h2 { font-size: 1.1rem; margin: 1.5rem 0 0.3rem; }
-              table { border-collapse: collapse; font-variant-numeric: tabular-nums; }
-              th, td { padding: 0.3rem 0.7rem; text-align: left; border-bottom: 1px solid #8886; }
-              .totals, .payments { overflow-x: auto; }
-              .totals tr > *, .payments tr > :last-child { text-align: right; white-space: nowrap; }
-              .alert { border: 1px solid #d33; background: #d331; margin: 1rem 0; padding: 0.7rem; }
-              #periods a { display: inline-block; margin-right: 1rem; }
-              #approve { font: inherit; padding: 0.5rem 1rem; }
-            </style>
-            </head>
-            <body>
-            <h1>%1$s</h1>""";
-    private static final String DOUBTS = """
-            <div id="doubts" class="alert">The amounts may be wrong. Even if you approve them, nothing is sent unless an
-            operator has dismissed these doubts. <code>leasectl stuck</code> says how.""";
-    private static final String WARNINGS = """
-            <div id="warnings" class="alert">The period has warnings. After a late change, its release may wait for an
-            operator even if you approve it. <code>leasectl stuck</code> says what to do.""";
+            :root { color-scheme: light dark; font-family: system-ui, sans-serif; }
+            body { margin: 2rem auto; padding: 0 1rem; }
+            h1 { font-size: 1.5rem; }""";
     private static final String TOTAL = """
-            <p>The period pays <strong id="total">%s</strong>. Payees: <strong id="payees">%s</strong>.
+            <p>The period's total is <strong id="total">%s</strong>. Payments: <strong id="payees">%s</strong>.
             <a id="download" href="%s">Download the list</a></p>""";
+    private static final String SEARCH = """
+            </select>
+            <input name="payee" aria-label="One payee's id" placeholder="One payee's id">
+            <input id="show" type="submit" value="Show"></form>""";
     private static final String HIDDEN_FIELD = "<input type=\"hidden\" name=\"%s\" value=\"%s\">";
 
     private final StringBuilder html = new StringBuilder();
 
     ApprovalHtml(String title) {
         add(HEAD, title);
+        html.append(PageRules.STYLE);
+        add("</style></head><body class=\"payouts\"><h1>%s</h1>\n", title);
     }
 
     /** The link has no path, so it is right behind any proxy. */
     static String linkTo(String period) {
-        return "?period=" + UriUtils.encode(period, StandardCharsets.UTF_8);
+        return "?period=" + encode(period);
     }
 
-    ApprovalHtml periods(Map<String, Boolean> approvalByPeriod) {
-        add("<p id=\"periods\">");
-        approvalByPeriod.forEach((period, isApproved) ->
-                add("<a href=\"%s\">%s%s</a>", linkTo(period), period, isApproved ? " (approved)" : ""));
-        add("</p>");
-        return this;
-    }
-
+    /** Adds nothing if the text is null. */
     ApprovalHtml error(String text) {
-        add("<p id=\"error\" class=\"alert\" role=\"alert\">%s</p>", text);
+        if (text != null) {
+            add("<p id=\"error\" role=\"alert\">%s</p>\n", text);
+        }
         return this;
     }
 
-    void paragraph(String text) {
-        add("<p>%s</p>", text);
+    void period(Review review, Review.View view) {
+        add("<p id=\"state\" class=\"%s\">%s</p>\n", view.state().name(), view.state().text());
+        if (review.earlier != null) {
+            add("<p><a id=\"earlier\" href=\"%s\">Open %s</a></p>\n", linkTo(review.earlier), review.earlier);
+        }
+        view.notes().forEach(note -> add("<p class=\"note %s\">%s</p>\n", note.name(), note.text()));
+        if (!view.reasons().isEmpty()) {
+            add("<div id=\"reasons\">For the operator:<ul>");
+            view.reasons().forEach(reason -> add("<li>%s</li>\n", reason));
+            add("</ul></div>");
+        }
+        if (!view.total().isEmpty()) {
+            add(TOTAL, view.total(), view.payments(), linkTo(review.period) + "&download=" + review.seal);
+        }
+        if (!review.periods.names().isEmpty()) {
+            search(review);
+        }
+        view.tables().forEach(table -> table(table, review.period));
     }
 
-    /** The approver is null unless the list is approved. */
-    void summary(SealedList list, Review review, String approver) {
-        alert(DOUBTS, list.doubts());
-        alert(WARNINGS, list.warnings());
-        add(TOTAL, review.total(), review.payees(), linkTo(list.period()) + "&download=" + list.seal());
-        if (approver != null) {
-            add("<p id=\"approval\">Approved by %s.</p>", approver);
-        }
-        if (approver != null || list.preview() != null) {
-            add("<p>Not sent yet: <strong id=\"unsent\">%s</strong></p>", review.unsent());
-        }
-        if (list.preview() != null && !list.preview().stopped().isEmpty()) {
-            paragraph("The refused or returned payments below are unpaid too.");
-        }
-        if (approver == null && list.preview() != null) {
-            paragraph("The period has been released before.");
-        }
-        if (approver != null && list.preview() == null) {
-            add("<p>Its release has not begun. If that lasts, ask an operator to run <code>leasectl stuck</code>.</p>");
-        }
-    }
-
-    void table(String style, Review.Table table) {
-        add("<h2>%s</h2><div class=\"%s\"><table><thead><tr>", table.title(), style);
-        table.headings().forEach(heading -> add("<th scope=\"col\">%s</th>", heading));
-        add("</tr></thead><tbody>");
-        for (List<String> row : table.rows()) {
-            add("<tr>");
-            row.forEach(cell -> add("<td>%s</td>", cell));
-            add("</tr>");
-        }
-        add("</tbody></table></div>");
-    }
-
-    void form(SealedList list, Map<String, String> tokens) {
-        add("<form method=\"post\" action=\"%s\">", linkTo(list.period()));
+    void form(Review review, Review.View view, Map<String, String> tokens) {
+        add("<form method=\"post\" action=\"%s\">", linkTo(review.period));
         tokens.forEach((name, token) -> add(HIDDEN_FIELD, name, token));
-        add(HIDDEN_FIELD, "seal", list.seal());
-        add("<p><input id=\"approve\" type=\"submit\" value=\"Approve these amounts\"></p></form>");
+        add(HIDDEN_FIELD, "seal", review.seal);
+        add(HIDDEN_FIELD, "accounts", view.accounts());
+        for (Rule action : view.actions()) {
+            add("<input id=\"%1$s\" name=\"%1$s\" type=\"submit\" value=\"%2$s\">\n", action.name(), action.text());
+        }
+        add("</form>");
     }
 
     void send(HttpServletResponse response, HttpStatus status) throws IOException {
@@ -126,16 +98,45 @@ final class ApprovalHtml {
         response.getOutputStream().write(html.toString().getBytes(StandardCharsets.UTF_8));
     }
 
-    private void alert(String opening, List<String> texts) {
-        if (!texts.isEmpty()) {
-            add(opening + "<ul>");
-            texts.forEach(text -> add("<li>%s</li>", text));
-            add("</ul></div>");
+    private void search(Review review) {
+        add("<form id=\"find\" method=\"get\"><select name=\"period\" aria-label=\"Period\">");
+        List<String> periods = review.periods.names();
+        for (int index = periods.size() - 1; index >= 0; index--) {
+            String period = periods.get(index);
+            add("<option value=\"%1$s\"%2$s>%1$s (%3$s)</option>\n", period,
+                    period.equals(review.period) ? " selected" : "", review.periods.labelOf(period).text());
         }
+        add(SEARCH);
+    }
+
+    private void table(Table table, String period) {
+        add("<section id=\"table-%s\"><h2>%s</h2><table><thead><tr>", table.name(), table.title());
+        table.rows().get(0).forEach(cell -> add("<th scope=\"col\" class=\"%s\">%s</th>", cell.type(), cell.heading()));
+        add("</tr></thead><tbody>");
+        for (List<Cell> row : table.rows()) {
+            add("<tr>");
+            row.forEach(cell -> cell(cell, period));
+            add("</tr>\n");
+        }
+        add("</tbody></table></section>");
+    }
+
+    private void cell(Cell cell, String period) {
+        add("<td class=\"%s\" data-heading=\"%s\">", cell.type(), cell.heading());
+        if (cell.type().equals("payee")) {
+            String link = linkTo(period) + "&payee=" + encode(cell.text());
+            add("<a href=\"%s\">%s</a> %s</td>", link, cell.text(), cell.name());
+        } else {
+            add("%s</td>", cell.text());
+        }
+    }
+
+    private static String encode(String value) {
+        return UriUtils.encode(value, StandardCharsets.UTF_8);
     }
 
     private void add(String markup, String... values) {
         Object[] escaped = Stream.of(values).map(value -> HtmlUtils.htmlEscape(value, "UTF-8")).toArray();
-        html.append(markup.formatted(escaped)).append('\n');
+        html.append(markup.formatted(escaped));
     }
 }

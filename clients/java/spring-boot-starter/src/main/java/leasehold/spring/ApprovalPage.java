@@ -6,6 +6,7 @@ import java.util.Objects;
 import java.util.function.Function;
 import javax.sql.DataSource;
 import leasehold.PeriodResult;
+import org.springframework.security.core.Authentication;
 import org.springframework.util.Assert;
 
 /**
@@ -17,13 +18,16 @@ import org.springframework.util.Assert;
 public final class ApprovalPage {
     final String job;
     String authority;
+    String readerAuthority;
+    int approvals = 1;
+    Function<Authentication, String> approverName;
     String path;
     String currency = "";
     String table = "approval";
     String kind;
     DataSource database;
     Function<List<String>, Map<?, String>> payeeNames = payees -> Map.of();
-    volatile ApprovalTable approvals;
+    volatile ApprovalTable store;
 
     /** The argument is the name of the job that has the seal. */
     public ApprovalPage(String job) {
@@ -34,8 +38,7 @@ public final class ApprovalPage {
 
     /** Admits the users with this role, such as APPROVER, which stands for the authority ROLE_APPROVER. */
     public ApprovalPage role(String role) {
-        Assert.hasText(role, "the role of an ApprovalPage must not be empty");
-        return authority(role.startsWith("ROLE_") ? role : "ROLE_" + role);
+        return authority(authorityOf(role));
     }
 
     /** Admits the users with this authority, in place of a role. */
@@ -43,6 +46,32 @@ public final class ApprovalPage {
         Assert.hasText(name, "the authority of an ApprovalPage must not be empty");
         Assert.state(authority == null, "an ApprovalPage takes only one role or authority");
         authority = name;
+        return this;
+    }
+
+    /** Lets the users with this role only read and download. */
+    public ApprovalPage readerRole(String role) {
+        return readerAuthority(authorityOf(role));
+    }
+
+    /** Lets the users with this authority only read and download. */
+    public ApprovalPage readerAuthority(String name) {
+        Assert.hasText(name, "the reader's authority of an ApprovalPage must not be empty");
+        Assert.state(readerAuthority == null, "an ApprovalPage takes only one role or authority for readers");
+        readerAuthority = name;
+        return this;
+    }
+
+    /** Says how many people must approve a seal. The default is 1. */
+    public ApprovalPage approvals(int count) {
+        Assert.isTrue(count >= 1, "an ApprovalPage needs at least one approval");
+        approvals = count;
+        return this;
+    }
+
+    /** Gives the name that is recorded for an approver. It is required if the principal is an object of your own. */
+    public ApprovalPage approverName(Function<Authentication, String> findName) {
+        approverName = Objects.requireNonNull(findName);
         return this;
     }
 
@@ -67,7 +96,7 @@ public final class ApprovalPage {
 
     /**
      * Names your table of approvals, in the job's database. The default is {@code approval}. It needs the columns
-     * {@code seal}, a unique text of 64 characters, and {@code approver}. Other columns need defaults.
+     * {@code seal}, a text of 64 characters, and {@code approver}. Other columns need defaults.
      */
     public ApprovalPage table(String name) {
         Assert.isTrue(name.matches("(?U)\\w+(\\.\\w+)?"), "invalid table " + name + ": write TABLE or SCHEMA.TABLE");
@@ -89,7 +118,12 @@ public final class ApprovalPage {
 
     /** Tells whether the period's present seal is approved. Pass this method to the release. */
     public boolean isApproved(PeriodResult result) {
-        Assert.state(approvals != null, "an ApprovalPage must be a bean of an application that has started");
-        return approvals.findApprover(result.seal()) != null;
+        Assert.state(store != null, "an ApprovalPage must be a bean of an application that has started");
+        return store.isApproved(result.seal());
+    }
+
+    private static String authorityOf(String role) {
+        Assert.hasText(role, "the role of an ApprovalPage must not be empty");
+        return role.startsWith("ROLE_") ? role : "ROLE_" + role;
     }
 }

@@ -26,7 +26,7 @@ final class ApprovalPages implements SmartInitializingSingleton {
         require(SpringTransactions.HAS_JDBC, page, "spring-boot-starter-jdbc");
         JobCall job = jobOf(page);
         require(job.source() != null, page, "the job's database: name it with database(dataSource)");
-        page.approvals = new ApprovalTable(job.source(), page.table, job.books());
+        page.store = new ApprovalTable(job.source(), page.table, page.approvals);
 
         boolean hasServlets = beans.containsBean("servletContext");
         if (!hasServlets && !beans.containsBean("webHandler")) {

@@ -3,85 +3,93 @@ package leasehold.spring;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
+import java.io.Writer;
 import java.nio.charset.StandardCharsets;
-import java.util.LinkedHashMap;
-import java.util.List;
-import java.util.Map;
-import leasehold.SealedList;
-import leasehold.UnsendableException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Objects;
+import leasehold.JobCall;
 import leasehold.internal.link.Link;
 import leasehold.internal.money.Review;
 import leasehold.internal.money.SealedPeriods;
 import leasehold.internal.text.Messages;
 import org.springframework.http.HttpStatus;
-import org.springframework.util.StringUtils;
 import org.springframework.web.util.UriUtils;
 
-/** Answers one request of an approver: it shows a period, sends its list as a file, or approves it. */
+/**
+ * Answers one request of a user who may make it: it shows a period, sends its list as a file, or stores a decision.
+ *
+ * @param approver the user's name, or "" if the user may only read
+ */
 record ApprovalRequest(
-        ApprovalPage page, SealedPeriods periods, HttpServletRequest request, HttpServletResponse response) {
-    void answer(String user) throws IOException {
-        String asked = request.getParameter("period");
-        String period = StringUtils.hasLength(asked) ? asked : periods.latest();
-        SealedList list;
-        try {
-            list = periods.readList(period);
-        } catch (UnsendableException fault) {
-            begin(period).error(Messages.PAGE_UNSENDABLE.of(fault.getMessage())).send(response, HttpStatus.CONFLICT);
+        ApprovalPage page, JobCall job, String approver, HttpServletRequest request, HttpServletResponse response) {
+    /** The notice is shown above the period's state, unless it is null. */
+    void answer(String notice) throws IOException {
+        Review review = open();
+        if (request.getMethod().equals("POST")) {
+            decide(review);
+        } else if (request.getParameter("download") == null) {
+            boolean isKnown = review.periods.names().contains(review.period);
+            show(review, notice, isKnown ? HttpStatus.OK : HttpStatus.NOT_FOUND);
+        } else if (!hasSeal(review, "download") || !download(review)) {
+            show(review, Messages.PAGE_NOT_DOWNLOADED.of(), HttpStatus.CONFLICT);
+        }
+    }
+
+    private Review open() {
+        SealedPeriods periods = job.sealedPeriods(page.store);
+        String period = parameter("period").isEmpty() ? periods.choose() : parameter("period");
+        String payee = parameter("payee").replace("\0", "").strip();
+        return new Review(periods, period, new Review.Request(approver, page.currency, page.payeeNames, payee));
+    }
+
+    private String parameter(String name) {
+        return Objects.toString(request.getParameter(name), "");
+    }
+
+    private boolean hasSeal(Review review, String name) {
+        return !review.seal.isEmpty() && review.seal.equals(parameter(name));
+    }
+
+    private void decide(Review review) throws IOException {
+        boolean isWithdrawal = request.getParameter("withdraw") != null;
+        if (!hasSeal(review, "seal") || !(isWithdrawal ? review.withdraw() : review.approve(parameter("accounts")))) {
+            String refusal = isWithdrawal ? Messages.PAGE_NOT_WITHDRAWN.of() : Messages.PAGE_NOT_APPROVED.of();
+            show(open(), refusal, HttpStatus.CONFLICT);
             return;
         }
-        boolean isPost = request.getMethod().equals("POST");
-        String seenSeal = request.getParameter(isPost ? "seal" : "download");
-        if (list == null) {
-            begin(period).error(periods.explainMissingList(period)).send(response, HttpStatus.NOT_FOUND);
-        } else if (!isPost && seenSeal == null) {
-            show(begin(period), list, HttpStatus.OK);
-        } else if (!list.seal().equals(seenSeal)) {
-            show(begin(period).error(Messages.PAGE_SEAL_CHANGED.of()), list, HttpStatus.CONFLICT);
-        } else if (isPost) {
-            approve(list, user);
-        } else {
-            download(list);
-        }
+        String decision = isWithdrawal ? "withdrawn the approval of" : "approved";
+        Link.LOG.info("{} has {} {}/{} with the seal {}", approver, decision, page.job, review.period, review.seal);
+        response.setStatus(HttpStatus.SEE_OTHER.value());
+        response.setHeader("Location", ApprovalHtml.linkTo(review.period));
     }
 
-    private ApprovalHtml begin(String period) {
-        Map<String, Boolean> isApproved = new LinkedHashMap<>();
-        periods.sealsAround(period)
-                .forEach((name, seal) -> isApproved.put(name, page.approvals.findApprover(seal) != null));
-        return new ApprovalHtml("Payouts of " + page.job + " " + period).periods(isApproved);
-    }
-
-    private void show(ApprovalHtml html, SealedList list, HttpStatus status) throws IOException {
-        var review = new Review(list, page.currency, page.payeeNames);
-        String approver = page.approvals.findApprover(list.seal());
-        html.summary(list, review, approver);
-
-        String previous = periods.before(list.period());
-        List<SealedList.Payment> previousPayments = previous == null ? null : periods.readPayments(previous);
-        html.table("totals", review.totalsBeside(previous, previousPayments));
-        if (previous != null && previousPayments == null) {
-            html.paragraph(Messages.PAGE_PREVIOUS_UNKNOWN.of(previous));
-        }
-        review.paymentTables().forEach(table -> html.table("payments", table));
-        if (approver == null) {
-            html.form(list, ApprovalToken.issue(request, response));
+    private void show(Review review, String error, HttpStatus status) throws IOException {
+        Review.View view = review.describe();
+        var html = new ApprovalHtml("Payouts of " + page.job + " " + review.period).error(error);
+        html.period(review, view);
+        if (!approver.isEmpty() && !view.actions().isEmpty()) {
+            html.form(review, view, ApprovalToken.issue(request, response));
         }
         html.send(response, status);
     }
 
-    private void approve(SealedList list, String user) {
-        page.approvals.add(list.period(), list.seal(), user);
-        Link.LOG.info("{} has approved {}/{} with the seal {}", user, page.job, list.period(), list.seal());
-        response.setStatus(HttpStatus.SEE_OTHER.value());
-        response.setHeader("Location", ApprovalHtml.linkTo(list.period()));
-    }
-
-    private void download(SealedList list) throws IOException {
-        byte[] file = new Review(list, page.currency, page.payeeNames).toCsv();
-        String name = UriUtils.encode(page.job + "-" + list.period() + ".csv", StandardCharsets.UTF_8);
-        response.setContentType("text/csv;charset=UTF-8");
-        response.setHeader("Content-Disposition", "attachment; filename*=UTF-8''" + name);
-        response.getOutputStream().write(file);
+    private boolean download(Review review) throws IOException {
+        Path file = Files.createTempFile("leasehold-", ".csv");
+        try {
+            try (Writer text = Files.newBufferedWriter(file)) {
+                if (!review.writeCsv(text)) {
+                    return false;
+                }
+            }
+            String name = UriUtils.encode(page.job + "-" + review.period + ".csv", StandardCharsets.UTF_8);
+            response.setContentType("text/csv;charset=UTF-8");
+            response.setHeader("Content-Disposition", "attachment; filename*=UTF-8''" + name);
+            response.setContentLengthLong(Files.size(file));
+            Files.copy(file, response.getOutputStream());
+            return true;
+        } finally {
+            Files.delete(file);
+        }
     }
 }

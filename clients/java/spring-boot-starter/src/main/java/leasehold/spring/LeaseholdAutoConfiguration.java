@@ -10,6 +10,7 @@ import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
@@ -78,6 +79,16 @@ public class LeaseholdAutoConfiguration {
     @Lazy(false)
     ApprovalPages leaseholdApprovalPages(ConfigurableListableBeanFactory beans) {
         return new ApprovalPages(beans);
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(name = {"jakarta.servlet.Filter", "org.springframework.web.filter.OncePerRequestFilter"})
+    @ConditionalOnBean(ApprovalPage.class)
+    static class ApprovalSessions {
+        @Bean
+        ApprovalSessionFilter leaseholdApprovalSessionFilter(ObjectProvider<ApprovalPage> pages) {
+            return new ApprovalSessionFilter(pages);
+        }
     }
 
     @Configuration(proxyBeanMethods = false)

@@ -41,7 +41,14 @@ public record Release(JobStore releaseJob, JobStore sealedJob, Outbox outbox, St
     public void work(JobPeriod job) {
         job.onStartOver(() -> { }); // Nothing needs discarding, because a transfer that is enqueued twice is sent once.
         Set<String> comparedSeals = new HashSet<>();
-        job.step("copy", () -> openCopy(job.connection(), job.period()).create(comparedSeals));
+        job.step("copy", () -> {
+            SealedCopy copy = openCopy(job.connection(), job.period());
+            var row = new ApprovalRow(job.connection(), copy.sealedPeriod());
+            if (!row.markReleased(job.connection(), copy.plan().seal(), approval.seenCounts().get(job.period()))) {
+                throw new NotCommittedException(Messages.APPROVAL_WITHDRAWN.of(copy.run()), null);
+            }
+            copy.create(comparedSeals);
+        });
         job.inChunks("enqueue", "", after -> {
             SealedCopy copy = openCopy(job.connection(), job.period());
             copy.compareIfUnchecked(comparedSeals);

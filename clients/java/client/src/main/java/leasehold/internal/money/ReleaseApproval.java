@@ -1,7 +1,10 @@
 package leasehold.internal.money;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import leasehold.PeriodResult;
@@ -21,12 +24,30 @@ import leasehold.internal.text.Reason;
  *
  * @param reporter reports on the periods of the sealed job, and not on those of the release
  * @param inputCheck gives the sealed job's check for late changes, or null if this process does not have it
+ * @param keepsOrder whether the release has a calendar, and so sends no period before an earlier one
+ * @param seenCounts each period's count of decisions before the application was last asked; see {@link ApprovalRow}
  */
 public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporter, Differences differences,
-        Supplier<LateChangeCheck> inputCheck) {
+        Supplier<LateChangeCheck> inputCheck, boolean keepsOrder, Map<String, Long> seenCounts) {
+    /** The application is asked about so many later periods, which is a month of days. */
+    private static final int LATER_MAX = 31;
+
     /** Returns why the release must wait, or null. */
     String findObstacle(JobStore sealedPeriod) {
         Plan plan = Plan.of(sealedPeriod.readPeriod());
+        ApprovalRow row = sealedPeriod.query(connection -> new ApprovalRow(connection, sealedPeriod));
+        seenCounts.put(sealedPeriod.periodName(), row.count());
+        String obstacle = decide(sealedPeriod, plan);
+        // The wait for a comparison ends by itself, so the approval page must not call the money held.
+        boolean isPassing = obstacle == null || obstacle.equals(Messages.RELEASE_UNCOMPARED.of(sealedPeriod.run()));
+        String code = isPassing ? "" : Objects.toString(Reason.parse(obstacle).code(), "");
+        if (!code.equals(row.readObstacle(plan))) {
+            sealedPeriod.transactUnleased(connection -> row.writeObstacle(connection, plan, code));
+        }
+        return obstacle;
+    }
+
+    private String decide(JobStore sealedPeriod, Plan plan) {
         if (plan.seal() == null || plan.sealFault() != null) {
             return null; // The release fails for such a period, and needs no approval to say so.
         }
@@ -80,14 +101,31 @@ public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporte
     }
 
     /** Rows that differ from the seal give the approver no list, so the period would wait for good. */
-    private static String explainMissingApproval(JobStore sealedPeriod, Plan plan) {
-        return sealedPeriod.query(connection -> {
+    private String explainMissingApproval(JobStore sealedPeriod, Plan plan) {
+        String edit = sealedPeriod.query(connection -> {
             SealedRows rows = plan.sealedRows(connection, sealedPeriod);
-            if (plan.isSealChecked() && !rows.digest(rows.amounts()).equals(plan.seal())) {
-                return Messages.PAYOUTS_EDITED.of(sealedPeriod.run(), rows.table);
-            }
-            return Messages.AWAITING_APPROVAL.of(sealedPeriod.run(), plan.seal());
+            boolean isEdited = plan.isSealChecked() && !rows.digest(rows.amounts()).equals(plan.seal());
+            return isEdited ? Messages.PAYOUTS_EDITED.of(sealedPeriod.run(), rows.table) : null;
         });
+        return edit != null ? edit : explainWait(sealedPeriod, plan.seal());
+    }
+
+    /** Waiting is normal, unless somebody has approved a later period, and expects its money to leave. */
+    private String explainWait(JobStore sealedPeriod, String seal) {
+        JobStore job = sealedPeriod.ofRun(sealedPeriod.job());
+        List<String> laterPeriods = !keepsOrder ? List.of() : job
+                .query(connection -> job.table().readFinished(connection, job.run() + "/")).keySet().stream()
+                .filter(period -> period.compareTo(sealedPeriod.periodName()) > 0)
+                .sorted(Comparator.reverseOrder()).limit(LATER_MAX).sorted().toList();
+        for (String period : laterPeriods) {
+            JobStore later = job.ofPeriod(period);
+            Plan plan = Plan.of(later.readPeriod());
+            boolean isUnreleased = plan.seal() != null && later.ofReleaseNote().readPeriod() == null;
+            if (isUnreleased && approved.test(plan.toResult(period))) {
+                return Messages.APPROVAL_SKIPPED.of(later.run(), sealedPeriod.run(), seal);
+            }
+        }
+        return Messages.AWAITING_APPROVAL.of(sealedPeriod.run(), seal);
     }
 
     /** Looks for a doubt that the plan lacks. A payment may have been recorded since a redo finished. */

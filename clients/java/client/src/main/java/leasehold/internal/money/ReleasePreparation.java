@@ -29,6 +29,9 @@ public final class ReleasePreparation {
         store.createTables(release.tables().definitions());
         store.transactUnleased(release.tables()::requireCurrentTable);
         store.readOrCreate();
+        String name = store.run().substring(store.kind().length() + 1);
+        store.transactUnleased(connection ->
+                ApprovalRow.registerRelease(connection, release.sealedJob(), name, release.transferKind()));
     }
 
     /** Throws in a copy of the database, whose outbox is held. The coordinator must not hear from such a copy. */

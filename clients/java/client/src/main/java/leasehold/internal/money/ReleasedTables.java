@@ -60,6 +60,11 @@ public class ReleasedTables {
                 parameters);
     }
 
+    /** Returns what the approval page's queries write for a table. The values are those of their other holes. */
+    public Query table(Connection connection, String name, Map<String, String> values) throws SQLException {
+        return new Query("leasehold_" + name, new Object[0]);
+    }
+
     static Map<String, BigDecimal> amountsByKey(List<Due> list) {
         Map<String, BigDecimal> amounts = new HashMap<>();
         list.forEach(due -> amounts.put(due.payee(), new BigDecimal(due.amount())));

@@ -1,168 +1,251 @@
 package leasehold.internal.money;
 
-import java.math.BigDecimal;
+import static leasehold.internal.money.SealedPeriods.note;
+
+import java.io.IOException;
+import java.io.Writer;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
-import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.function.Function;
-import java.util.stream.Collectors;
-import leasehold.ReleasePreview;
-import leasehold.SealedList;
-import leasehold.SealedList.Payment;
-import leasehold.internal.job.seal.MinorUnits;
+import leasehold.internal.basis.Digests;
+import leasehold.internal.job.store.BookTables;
+import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.Plan;
 import leasehold.internal.link.Link;
+import leasehold.internal.money.PageTables.Table;
+import leasehold.internal.money.PageTables.Totals;
 import leasehold.internal.text.Messages;
 
-/** Turns a sealed list into the texts that its approver reads. They are plain text, which a page must escape. */
+/**
+ * One period on the approval page: its state, what its reader sees, and what an approver may do. It serves one request.
+ * clients/approval/page.toml has the rules. All texts are plain, so a page must escape them.
+ */
 public final class Review {
-    private static final int LARGEST = 10;
-    /** A table shows at most so many payments. */
-    private static final int ROWS_MAX = 100;
-    /** The application is asked for so many names at once, which fits one query on every server. */
-    private static final int NAMES_MAX = 500;
+    /**
+     * Who reads the page, and how.
+     *
+     * @param currency applies if the seal names none, and may be empty
+     * @param payee one that the reader seeks, or ""
+     */
+    public record Request(String user, String currency, Function<List<String>, Map<?, String>> names, String payee) {}
 
-    public record Table(String title, List<String> headings, List<List<String>> rows) {}
+    /**
+     * What the page shows.
+     *
+     * @param reasons the doubts and warnings in an operator's words
+     * @param total empty if the amounts cannot be shown
+     * @param accounts the digest of the changed accounts that are shown, which an approval must bring back
+     */
+    public record View(Rule state, List<Rule> notes, List<Rule> actions, List<String> reasons, String total,
+            String payments, List<Table> tables, String accounts) {}
 
-    private final SealedList list;
-    private final ReleasePreview preview;
-    private final String currency;
-    private final Function<List<String>, Map<?, String>> findNames;
-    private final Map<String, BigDecimal> totals;
-    private final Map<String, BigDecimal> unsent;
+    public final SealedPeriods periods;
+    public final String period;
+    /** It is empty unless the period has a list. */
+    public final String seal;
+    /** The period that the release must send first, or null. */
+    public final String earlier;
+    private final Request request;
+    private final JobStore store;
+    private final BookTables books;
+    private final Plan plan;
+    private final Set<String> facts;
+    private final Figures figures;
+    private final List<String> approvers;
+    private final Map<String, String> words = new HashMap<>();
+    private final PageTables tables;
 
-    /** The currency applies if the seal names none. It may be empty. */
-    public Review(SealedList list, String currency, Function<List<String>, Map<?, String>> findNames) {
-        this.list = list;
-        this.currency = currency;
-        this.findNames = findNames;
-        preview = list.preview();
-        totals = totalsOf(list.payments());
-        unsent = preview == null ? totals : totalsOf(preview.toSend());
-    }
-
-    public String total() {
-        return formatTotals(totals);
-    }
-
-    public String unsent() {
-        return formatTotals(unsent);
-    }
-
-    public String payees() {
-        return formatCount(list.payees());
-    }
-
-    /** Returns a table with a row for each currency. The previous period's payments are null if they are unknown. */
-    public Table totalsBeside(String previous, List<Payment> previousPayments) {
-        Map<String, Map<String, BigDecimal>> columns = new LinkedHashMap<>();
-        columns.put("This period", totals);
-        if (previousPayments != null) {
-            columns.put("Previous (" + previous + ")", totalsOf(previousPayments));
+    public Review(SealedPeriods periods, String period, Request request) {
+        this.periods = periods;
+        this.period = period;
+        this.request = request;
+        store = periods.job.ofPeriod(period);
+        books = store.hooks().bookTables();
+        plan = periods.planOf(period);
+        facts = periods.factsOf(period);
+        seal = facts.contains("sealed") ? plan.seal() : "";
+        earlier = facts.contains("open") ? periods.findBlocker(period) : null;
+        figures = new Figures(periods, period, request.currency, request.payee);
+        approvers = seal.isEmpty() ? List.of() : store.query(this::readApprovers);
+        words.put("job", periods.job.run());
+        words.put("period", period);
+        words.put("earlier", earlier);
+        words.put("previous", figures.previous);
+        words.put("needed", Integer.toString(periods.approvals.needed()));
+        words.put("approvers", String.join(" and ", approvers));
+        tables = new PageTables(request.currency, request.names, words);
+        if (periods.names().contains(period)) {
+            store.transactUnleased(this::addFacts);
+            note(facts, "recorded", periods.hasTransferTables && !figures.read("any_record", facts).isEmpty());
         }
-        if (preview != null) {
-            columns.put("Paid", totalsOf(preview.paid()));
-            columns.put("On its way", totalsOf(preview.perhapsPaid()));
-            columns.put("Refused or returned", totalsOf(preview.stopped()));
-            columns.put("Not sent yet", unsent);
+    }
+
+    public View describe() {
+        var totals = new Totals(seal.isEmpty() ? List.of() : figures.read("totals", facts));
+        facts.addAll(totals.facts);
+        words.put("made", PageTables.formatCount(totals.made));
+        words.put("count", PageTables.formatCount(totals.count));
+        if (!seal.isEmpty()) {
+            addPrevious();
+            selectTables().forEach(rule -> figures.read(rule.query(), facts));
+            compare(); // This comes last, so that it also finds an edit that was made during the reading.
         }
-        Set<String> currencies = new TreeSet<>();
-        columns.values().forEach(column -> currencies.addAll(column.keySet()));
-        List<List<String>> rows = new ArrayList<>();
-        for (String code : currencies) {
-            rows.add(columns.values().stream().map(column -> formatTotal(column, code)).toList());
+        List<Table> shown = new ArrayList<>();
+        selectTables().forEach(rule -> shown.add(tables.ofRows(rule, figures.read(rule.query(), facts))));
+        shown.removeIf(table -> table.rows().isEmpty());
+        List<Rule> notes = new ArrayList<>(say(PageRules.NOTES));
+        boolean isListed = facts.contains("listed");
+        if (isListed && !facts.contains("search")) {
+            addTotals(shown, totals);
+        } else if (isListed && shown.isEmpty()) {
+            notes.add(new Rule("not_found", "", Messages.PAGE_NO_PAYEE.of(request.payee)));
         }
-        return new Table("Totals", List.copyOf(columns.keySet()), rows);
+        return new View(say(PageRules.STATES).get(0), notes, say(PageRules.ACTIONS), listReasons(),
+                isListed ? tables.formatSums(totals) : "", PageTables.formatCount(totals.dueCount), shown,
+                isListed ? digestAccounts() : "");
     }
 
-    /** Returns the payments that an approver should look at. */
-    public List<Table> paymentTables() {
-        List<Table> tables = new ArrayList<>();
-        tables.add(table("Largest payments", list.largest(LARGEST), Integer.MAX_VALUE));
-        tables.add(table("Negative amounts, which are not sent", list.negatives(), ROWS_MAX));
-        tables.add(table("Fractions of the currency's smallest unit", list.fractions(currency), ROWS_MAX));
-        if (preview != null) {
-            tables.add(table("New since the last release", preview.added(), ROWS_MAX));
-            tables.add(table("Paid too much, which is not taken back", preview.overpaid(), ROWS_MAX));
-            tables.add(table("Paid too little, which is not made up", preview.underpaid(), ROWS_MAX));
-            tables.add(table("Refused or returned, and sent only after a retry", preview.stopped(), ROWS_MAX));
-            tables.add(table("On its way, undecided or disputed", preview.perhapsPaid(), ROWS_MAX));
-            tables.add(table("Not sent yet: waiting, held or stopped by an operator", preview.toSend(), ROWS_MAX));
+    /** Returns false if the amounts differ from the seal. The file must then be discarded. */
+    public boolean writeCsv(Writer file) throws IOException {
+        tables.writeCsv(file, store.run(), reader -> figures.stream("download", facts, reader));
+        return facts.contains("released") || figures.matchesSeal(period);
+    }
+
+    /** Returns false unless the period is as the approver has seen it. */
+    public boolean approve(String accounts) {
+        if (facts.contains("own_approval") || facts.contains("approved")) {
+            return true;
         }
-        tables.removeIf(table -> table.rows.isEmpty());
-        return tables;
+        addPrevious();
+        compare();
+        return may("approve") && accounts.equals(digestAccounts()) && store.query(this::storeApproval);
     }
 
-    /** Has the rows of the list's own file, and each payee's name. */
-    public byte[] toCsv() {
-        Map<String, String> names = namesOf(list.payments());
-        return Spreadsheet.toCsv("reference,payee,name,amount,currency", list.payments().stream().map(row -> List.of(
-                Spreadsheet.withoutInnerFormula(row.reference()),
-                Spreadsheet.withoutInnerFormula(Spreadsheet.asText(row.payee())),
-                Spreadsheet.asName(names.getOrDefault(row.payee(), "")),
-                row.amount().toPlainString(),
-                Spreadsheet.asText(currencyOf(row)))));
+    /** Returns false if the release has been faster. */
+    public boolean withdraw() {
+        return may("withdraw") && store.query(this::deleteApprovals);
     }
 
-    private Table table(String title, List<Payment> payments, int limit) {
-        List<Payment> shown = payments.stream().limit(limit).toList();
-        Map<String, String> names = namesOf(shown);
-        List<List<String>> rows = new ArrayList<>();
-        for (Payment payment : shown) {
-            String amount = MinorUnits.format(payment.amount(), currencyOf(payment));
-            rows.add(List.of(payment.payee(), names.getOrDefault(payment.payee(), ""), amount));
+    private boolean storeApproval(Connection connection) throws SQLException {
+        books.require(connection);
+        boolean isCounted = new ApprovalRow(connection, store).countDecision(connection, seal);
+        if (!isCounted || !readApprovers(connection).equals(approvers)) {
+            return false;
         }
-        String part = shown.size() < payments.size() ? shown.size() + " of " : "";
-        List<String> headings = List.of("Payee", names.isEmpty() ? "" : "Name", "Amount");
-        return new Table(title + " (" + part + formatCount(payments.size()) + ")", headings, rows);
-    }
-
-    private Map<String, String> namesOf(List<Payment> payments) {
-        List<String> payees = payments.stream().map(Payment::payee).distinct().toList();
-        Map<String, String> names = new HashMap<>();
-        for (int start = 0; start < payees.size(); start += NAMES_MAX) {
-            try {
-                findNames.apply(payees.subList(start, Math.min(payees.size(), start + NAMES_MAX)))
-                        .forEach((payee, name) -> names.put(String.valueOf(payee), name));
-            } catch (RuntimeException error) { // The amounts do not depend on the names, so nobody waits for a fix.
-                Link.LOG.error("the approval page cannot read the payees' names", error);
-                String failed = Messages.PAGE_NAME_FAILED.of();
-                payees.subList(start, payees.size()).forEach(payee -> names.put(payee, failed));
-                break;
-            }
+        periods.approvals.add(connection, seal, request.user);
+        List<String> all = new ArrayList<>(approvers);
+        all.add(request.user);
+        if (all.size() >= periods.approvals.needed()) {
+            new ApprovalRegistration(connection, store, periods.tables).record(seal, String.join(" and ", all));
+            books.statements().delete(connection, ApprovalRow.runOf(store));
+            books.statements().insertEarned(connection, ApprovalRow.runOf(store), figures.listOf(connection, period));
         }
-        names.values().removeIf(Objects::isNull);
-        return names;
+        return true;
     }
 
-    private String currencyOf(Payment payment) {
-        return Objects.toString(payment.currency(), currency);
-    }
-
-    private Map<String, BigDecimal> totalsOf(List<Payment> payments) {
-        return payments.stream()
-                .collect(Collectors.toMap(this::currencyOf, Payment::amount, BigDecimal::add, TreeMap::new));
-    }
-
-    private String formatTotals(Map<String, BigDecimal> sums) {
-        Set<String> currencies = sums.isEmpty() ? totals.keySet() : sums.keySet();
-        if (currencies.isEmpty()) {
-            return formatTotal(sums, currency);
+    private boolean deleteApprovals(Connection connection) throws SQLException {
+        books.require(connection);
+        if (!new ApprovalRow(connection, store).countDecision(connection, seal)) {
+            return false;
         }
-        return currencies.stream().map(code -> formatTotal(sums, code)).collect(Collectors.joining(" and "));
+        periods.approvals.delete(connection, seal);
+        if (books.accounts().deleteApproval(connection, store.run(), seal)) {
+            books.statements().delete(connection, ApprovalRow.runOf(store));
+        }
+        return true;
     }
 
-    private static String formatTotal(Map<String, BigDecimal> sums, String code) {
-        return MinorUnits.format(sums.getOrDefault(code, BigDecimal.ZERO), code);
+    private List<String> readApprovers(Connection connection) {
+        return periods.approvals.readApprovers(connection, seal);
     }
 
-    private static String formatCount(long count) {
-        return String.format(Locale.ROOT, "%,d", count);
+    private void addFacts(Connection connection) throws SQLException {
+        boolean hasBooks = books.exist(connection);
+        String former = hasBooks ? books.accounts().findOtherApprover(connection, store.run(), seal) : null;
+        String obstacle = new ApprovalRow(connection, store).readObstacle(plan);
+        boolean isHeld = plan.late().holdsRelease() || Messages.RELEASE_OUTDATED.code().equals(obstacle);
+        boolean isDoubted =
+                obstacle == null ? !plan.doubts().isEmpty() : obstacle.equals(Messages.RELEASE_IN_DOUBT.code());
+        words.put("former", former);
+        note(facts, "signed", !approvers.isEmpty());
+        note(facts, "own_approval", approvers.contains(request.user));
+        note(facts, "was_approved", former != null);
+        note(facts, "kept", hasBooks && books.statements().exists(connection, ApprovalRow.runOf(store)));
+        note(facts, "behind", earlier != null);
+        note(facts, "late", !plan.late().unanswered().isEmpty());
+        note(facts, "held", facts.contains("open") && isHeld);
+        note(facts, "doubted", facts.contains("open") && isDoubted);
+        note(facts, "has_decisions", periods.hasDecisions);
+        note(facts, "listed", !seal.isEmpty());
+        note(facts, "search", !request.payee.isEmpty());
+    }
+
+    private void addPrevious() {
+        if (periods.factsOf(figures.previous).contains("released")) {
+            facts.addAll(List.of("previous", "previous_released"));
+        } else if (!figures.previous.isEmpty()) {
+            facts.add(Boolean.TRUE.equals(tryToMatch(figures.previous)) ? "previous" : "previous_unknown");
+        }
+    }
+
+    private void compare() {
+        if (facts.contains("released")) {
+            Boolean matches = tryToMatch(period);
+            note(facts, "uncompared", matches == null);
+            note(facts, "edited", Boolean.FALSE.equals(matches));
+        } else if (!figures.matchesSeal(period)) {
+            facts.remove("listed");
+            facts.add("edited");
+        }
+    }
+
+    /** Returns null after an error. A column that was renamed since must hide no payment, and not the next period. */
+    private Boolean tryToMatch(String name) {
+        try {
+            return figures.matchesSeal(name);
+        } catch (RuntimeException error) {
+            Link.LOG.warn("cannot read the payouts of {}/{}: {}", periods.job.run(), name, error.toString());
+            return null;
+        }
+    }
+
+    private boolean may(String action) {
+        return Rule.select(PageRules.ACTIONS, facts).stream().anyMatch(rule -> rule.name().equals(action));
+    }
+
+    private List<Rule> say(List<Rule> rules) {
+        return Rule.select(rules, facts).stream()
+                .map(rule -> new Rule(rule.name(), rule.when(), Rule.fill(rule.text(), words))).toList();
+    }
+
+    private List<TableRule> selectTables() {
+        return PageRules.TABLES.stream().filter(rule -> Rule.holds(rule.when(), facts)).toList();
+    }
+
+    private void addTotals(List<Table> shown, Totals totals) {
+        List<List<String>> previous = facts.contains("previous") ? figures.read("previous_totals", facts) : List.of();
+        shown.add(0, tables.ofTotals(totals, previous));
+        shown.add(tables.ofOwnTotals(plan.totals()));
+        shown.removeIf(table -> table.rows().isEmpty());
+    }
+
+    private String digestAccounts() {
+        boolean areShown = Rule.holds("open accounts !approved", facts);
+        List<List<String>> rows = areShown ? figures.read("accounts", facts) : List.of();
+        return rows.isEmpty() ? "" : Digests.hash(rows.toString());
+    }
+
+    private List<String> listReasons() {
+        List<String> reasons = new ArrayList<>();
+        if (!facts.contains("unfinished")) {
+            plan.doubts().forEach(doubt -> reasons.add(doubt.toString()));
+            reasons.addAll(SealedLists.warningsOf(periods.job, plan));
+        }
+        return reasons;
     }
 }

@@ -42,6 +42,10 @@ public final class SealedLists {
         List<Payment> positives = all.stream().filter(payment -> payment.amount().signum() > 0).toList();
         List<Payment> negatives = all.stream().filter(payment -> payment.amount().signum() < 0).toList();
         List<String> doubts = plan.toResult(period).doubts();
+        return new SealedList(period, plan.seal(), positives, negatives, preview, doubts, warningsOf(job, plan));
+    }
+
+    static List<String> warningsOf(JobStore job, Plan plan) {
         List<String> warnings = new ArrayList<>(plan.late().toWarnings());
         if (plan.olderVersion() != null) {
             warnings.add(plan.olderVersion().toString());
@@ -49,7 +53,7 @@ public final class SealedLists {
         if (plan.hasUncomparedCommits()) {
             warnings.add(Messages.UNCOMPARED_COMMITS.of(job.run()));
         }
-        return new SealedList(period, plan.seal(), positives, negatives, preview, doubts, List.copyOf(warnings));
+        return List.copyOf(warnings);
     }
 
     static void requireSeal(String run, Plan plan) {
@@ -79,7 +83,7 @@ public final class SealedLists {
         return list;
     }
 
-    static Payment paymentOf(String run, Plan plan, Due due) {
+    private static Payment paymentOf(String run, Plan plan, Due due) {
         String currency = TransferNames.currencyOf(due.payee(), plan);
         String payee = TransferNames.payeeOf(due.payee(), currency);
         return new Payment(run + "/" + due.payee(), payee, new BigDecimal(due.amount()), currency);

@@ -21,9 +21,12 @@ public final class Spreadsheet {
     /** Without the byte order mark, Excel would not read the file as UTF-8. */
     public static byte[] toCsv(String headings, Stream<List<String>> rows) {
         var text = new StringBuilder("\uFEFF" + headings + "\r\n");
-        rows.map(cells -> cells.stream().map(Spreadsheet::quote).collect(Collectors.joining(",", "", "\r\n")))
-                .forEachOrdered(text::append);
+        rows.map(Spreadsheet::toLine).forEachOrdered(text::append);
         return text.toString().getBytes(StandardCharsets.UTF_8);
+    }
+
+    static String toLine(List<String> cells) {
+        return cells.stream().map(Spreadsheet::quote).collect(Collectors.joining(",", "", "\r\n"));
     }
 
     public static String asText(String cell) {

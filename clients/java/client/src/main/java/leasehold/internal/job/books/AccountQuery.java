@@ -101,6 +101,13 @@ public record AccountQuery(String sql) {
         return new Query(grouped, list.parameters());
     }
 
+    /** Returns a query for each payee, with the mark of the present account. */
+    public Query presentMarks(Connection connection) throws SQLException {
+        Dialect dialect = Dialect.of(connection);
+        String columns = payeeText("payee", dialect) + " AS payee, " + markOf(dialect) + " AS mark";
+        return new Query("SELECT " + columns + from(), new Object[0]);
+    }
+
     /** The line break ends any comment in the application's SQL. */
     private String from() {
         return " FROM (" + sql + "\n) declared";

@@ -24,10 +24,13 @@ public final class MinorUnits {
         return decimals != null && amount.stripTrailingZeros().scale() > decimals;
     }
 
+    public static int decimalsOf(String currency, int ifUnknown) {
+        return DECIMALS.getOrDefault(currency.toUpperCase(Locale.ROOT), ifUnknown);
+    }
+
     /** Shows the currency's decimals, and more if the amount has more. rules/approvals.txt has examples. */
     public static String format(BigDecimal amount, String currency) {
-        int usual = DECIMALS.getOrDefault(currency.toUpperCase(Locale.ROOT), 0);
-        int decimals = Math.max(usual, amount.stripTrailingZeros().scale());
+        int decimals = Math.max(decimalsOf(currency, 0), amount.stripTrailingZeros().scale());
         return String.format(Locale.ROOT, "%,." + decimals + "f %s", amount, currency).strip();
     }
 

@@ -170,7 +170,12 @@ public final class SealedRows {
 
     /** Returns the query for the sealed list, which has each key with its amount. */
     public Query amounts() throws SQLException {
-        return statement != null ? statement : queryOf(listing());
+        return statement != null ? statement : earned();
+    }
+
+    /** Returns that list as the output alone has it, without a statement. */
+    public Query earned() throws SQLException {
+        return queryOf(listing());
     }
 
     /** Returns a query for all columns of one transfer's rows. */

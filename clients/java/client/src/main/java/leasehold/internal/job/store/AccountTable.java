@@ -30,6 +30,17 @@ public class AccountTable {
         Inserts.unlessPresent(connection, insert, "run", run, seal, approver, time);
     }
 
+    /** Returns whether the seal had an approval. */
+    public boolean deleteApproval(Connection connection, String run, String seal) throws SQLException {
+        return JobTable.changeOneRow(connection, "DELETE FROM leasehold_approval" + OF_SEAL, run, seal);
+    }
+
+    /** Returns who has last approved another seal of the run, or null. */
+    public String findOtherApprover(Connection connection, String run, String seal) throws SQLException {
+        String query = "SELECT approver FROM leasehold_approval WHERE run = ? AND seal <> ?";
+        return Dialect.value(connection, query + " ORDER BY approved_at DESC LIMIT 1", run, seal);
+    }
+
     public boolean hasMarks(Connection connection, String run, String seal) throws SQLException {
         return Dialect.value(connection, "SELECT 1 FROM leasehold_account" + OF_SEAL + " LIMIT 1", run, seal) != null;
     }

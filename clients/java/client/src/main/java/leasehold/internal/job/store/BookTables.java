@@ -37,6 +37,11 @@ public record BookTables(EntryTable entries, StatementTable statements, AccountT
         return columns;
     }
 
+    /** Tells whether the tables exist, and this login may read them. They are made together. */
+    public boolean exist(Connection connection) throws SQLException {
+        return names.isEmpty() || JobTable.canRead(connection, names.get(0));
+    }
+
     /** Throws if a table is missing. Creating it here could commit the caller's transaction. */
     public void require(Connection connection) throws SQLException {
         for (String name : names) {
