@@ -272,6 +272,7 @@ static bool pause_coordinators_and_readers(struct migrate *migrate, struct error
     db_param_text(&params, buf_text(&migrate->scripts));
     bool is_ok = db_query(db, NULL, cli_query("setup/view_locks"), &params, &locks, error) &&
                  db_execute(db, cli_query("setup/join_roles"), error) &&
+                 db_execute(db, cli_query("setup/stop_autovacuum"), error) &&
                  db_execute(db, cli_query("setup/pause_coordinators"), error);
     if (is_ok && !db_is_null(locks, 0, 0))
         is_ok = db_execute(db, db_text(locks, 0, 0, NULL), error);
@@ -324,7 +325,7 @@ static void show_progress(void *cli, const char *text) {
     cli_note(cli, "%s", text);
 }
 
-/* Without coordinators, the wait has no end. So it is left to the server if the session or a file sets a lock_timeout. */
+/* Without coordinators, the wait has no end. So it is left to the server if the administrator or a file sets a lock_timeout. */
 static bool await_holders_when_stopped(struct migrate *migrate, struct error *error) {
     bool has_timeout = false;
     if (!ask_flag(migrate->db, "setup/has_lock_timeout", &has_timeout, error))

@@ -7,7 +7,7 @@
 
 struct lock_wait {
     const char *scripts; /* Their text says which tables and views they lock. */
-    bool needs_all;      /* Every table and view of Leasehold's counts. */
+    bool needs_all;      /* Every table and view of Leasehold's counts, and so does autovacuum. */
     int64_t until_us;    /* This is on the monotonic clock. */
 };
 

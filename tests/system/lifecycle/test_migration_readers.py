@@ -5,8 +5,11 @@ import shutil
 
 import pytest
 
-from leasectl import TEMPORARY, YES, Leasectl
+from leasectl import TEMPORARY, YES, Leasectl, small_topics
+from place import Place
+from postgres import Postgres
 from release import ROOT
+from system import temporary_folder
 from waiting import eventually
 
 WAIT_FOR_A_READER = """
@@ -76,3 +79,43 @@ def test_reader_that_outlasts_the_wait__is_named_and_nothing_is_applied(small_pl
         done = Leasectl.of(small_place)("migrate", "--sql-dir", next_version).check(TEMPORARY)
         assert f"a lock is still held by process {backup.get_backend_pid()}" in done.err
     assert "added" not in str(small_place.database.query("SELECT to_json(s) FROM lease.steps s"))
+
+
+def test_long_reader__is_awaited_without_coordinators_too(bare_place, folder):
+    Leasectl.of(bare_place)("migrate").check(YES)
+    files = shutil.copytree(ROOT / "sql", folder / "sql")
+    (files / "migrations/V901__next.sql").write_text("ALTER TABLE lease.step ADD added int;", encoding="utf-8")
+    backup = bare_place.database.connect()
+    backup.cursor().execute("BEGIN; LOCK lease.step IN ACCESS SHARE MODE")
+    with Leasectl.of(bare_place).start("migrate", "--sql-dir", files) as migration:
+        with contextlib.closing(backup):
+            assert f"waiting for process {backup.get_backend_pid()}" in migration.stderr.readline().decode()
+        migration.communicate(timeout=120)
+    assert migration.returncode == YES
+
+
+@pytest.fixture
+def eager_place(kafka, build, folder):
+    """A place on a server of its own, whose autovacuum comes at once."""
+    with temporary_folder(in_memory=True) as data, contextlib.ExitStack() as ending:
+        server = Postgres(f"{data}/postgres").start()
+        ending.callback(server.stop)
+        server.query("ALTER SYSTEM SET autovacuum_naptime = 1")
+        server.query("SELECT pg_reload_conf()")
+        place = ending.enter_context(contextlib.closing(Place(server, kafka, build, folder)))
+        place.ctl("migrate")
+        yield small_topics(place)
+
+
+def test_autovacuum__gives_way_to_a_rolling_migration(eager_place, folder):
+    files = shutil.copytree(ROOT / "sql", folder / "sql")
+    (files / "migrations/V901__next.sql").write_text("ALTER TABLE lease.large ADD added int;", encoding="utf-8")
+    eager_place.database.query(
+        "CREATE TABLE lease.large WITH (autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1)"
+        " AS SELECT generate_series(1, 500000)"
+    )
+    eager_place.coordinator().start()
+    eventually(lambda: eager_place.database.value("SELECT count(*) FROM lease.relay"), 60, "the relay has begun")
+    vacuums = "SELECT count(*) FROM pg_stat_progress_vacuum WHERE relid = 'lease.large'::regclass"
+    eventually(lambda: eager_place.database.value(vacuums), 60, "the slow vacuum has begun")
+    assert "holds a lock" not in Leasectl.of(eager_place)("migrate", "--sql-dir", files).check(YES).err

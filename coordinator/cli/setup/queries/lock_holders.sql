@@ -1,4 +1,5 @@
--- The transactions of other sessions that have a lock which the scripts in $1 need. With $2, any lock of Leasehold's counts.
+-- The transactions of other sessions that have a lock which the scripts in $1 need. With $2, any lock of Leasehold's counts,
+-- and so does autovacuum, which otherwise is expected to give way.
 -- $3 has only the transactions to look for, or is NULL. Returns them as an array, and describes their sessions.
 WITH named AS (
   SELECT coalesce(i.indrelid, c.oid) AS relation, found[1] LIKE 'CREATE%INDEX%' AS allows_readers
@@ -19,3 +20,4 @@ SELECT array_agg(h.virtualtransaction)::text,
                        ELSE format('process %s (%s)', h.pid, concat_ws(', ', nullif(a.application_name, ''),
                                    coalesce('login ' || a.usename, 'autovacuum'), 'from ' || host(a.client_addr))) END, ' and ' ORDER BY h.pid)
   FROM holder h LEFT JOIN pg_catalog.pg_stat_activity a ON a.pid = h.pid
+ WHERE $2::text::boolean OR a.pid IS NULL OR a.usesysid IS NOT NULL
