@@ -345,9 +345,8 @@ def test_removal__as_the_named_owner_spares_similar_names_and_own_grants(place, 
 
 @on_postgresql
 def test_default_privileges__stay(place, application):
-    application.owner.query(
-        f"ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT SELECT, INSERT, UPDATE, DELETE ON TABLES TO {application.login}"
-    )
+    usual = "SELECT, INSERT, UPDATE, DELETE"
+    application.owner.query(f"ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT {usual} ON TABLES TO {application.login}")
     application.set_up(place)
     application.run_as_administrator(removal(place, application).check(YES).out)
     application.user.query("DELETE FROM leasehold_due WHERE run = ''")
