@@ -28,7 +28,7 @@ static const struct argument_option options[] = {
     {"group", 0, NULL, "join the rows of a name, such as its versions, into the payload {\"rows\": [...]}"},
     {"url-decode", 0, NULL, "the names are URL-encoded, as in an S3 inventory; implies --verbatim"},
     {"verbatim", 0, NULL, "accept names that are not in Unicode form NFC"},
-    {"encoding", 0, "NAME", "the input's encoding (default: UTF-8, UTF-16 or CP949, detected)"},
+    {"encoding", 0, "NAME", "the input's encoding (default: UTF-8, or what a byte order mark names)"},
     WORD_WAIT,
     {0},
 };
@@ -280,7 +280,7 @@ static enum cli_exit run(struct cli *cli) {
     struct stat status;
     request.is_regular_file = fstat(descriptor, &status) == 0 && S_ISREG(status.st_mode);
     event_prepare();
-    if (item_text_open(cli, descriptor, arguments_text(&cli->arguments, "encoding"), &request.file.source, &error))
+    if (item_text_open(descriptor, arguments_text(&cli->arguments, "encoding"), &request.file.source, &error))
         code = arguments_has(&cli->arguments, "dry-run") ? list_all(&request) : send_all(&request, wait_ms);
     else
         code = cli_fail_usage(cli, &error);

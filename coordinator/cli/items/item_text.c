@@ -12,14 +12,12 @@
 enum {
     IDLE_MS = 200,
     CHUNK_SIZE = 65536,
-    EVIDENCE_SIZE = 4096, /* from the first byte beyond ASCII: enough to tell UTF-8 from CP949 */
     MAGIC_SIZE = 4,
     GZIP_FIRST_BYTE = 0x1F, /* a control character, so no name starts with it */
     GZIP_WINDOW = 16 + MAX_WBITS,
 };
 
 struct item_text {
-    struct cli *cli;
     int descriptor;
     bool is_idle, has_ended, has_bytes, has_magic;
 
@@ -28,7 +26,7 @@ struct item_text {
     bool is_gzip, is_inside_member;
 
     struct buf raw;       /* unpacked, and not converted yet */
-    const char *encoding; /* NULL while all was ASCII */
+    const char *encoding; /* the converter's */
     iconv_t converter;    /* NULL for UTF-8 */
 };
 
@@ -133,47 +131,11 @@ static bool read_magic(struct item_text *text, struct error *error) {
     return true;
 }
 
-/* The last character may be incomplete. */
-static bool is_utf8(const unsigned char *bytes, size_t size, bool has_ended) {
-    for (size_t at = 0, length = 0; at < size; at += length) {
-        length = utf8_sequence(bytes + at, size - at);
-        if (length == 0)
-            return !has_ended && size - at < MAGIC_SIZE && memchr(bytes + at, '\n', size - at) == NULL;
-    }
-    return true;
-}
-
-/* Other legacy encodings are often valid CP949 too, so four in five characters must be common Hangul syllables. */
-static bool is_korean(const unsigned char *bytes, size_t size) {
-    size_t characters = 0, syllables = 0;
-    for (size_t at = 0; at + 1 < size; at++) {
-        if (bytes[at] < 0x80)
-            continue;
-        characters++;
-        syllables += bytes[at] >= 0xB0 && bytes[at] <= 0xC8 && bytes[at + 1] >= 0xA1;
-        at++;
-    }
-    return syllables > 0 && 5 * syllables >= 4 * characters;
-}
-
-static bool guess_encoding(struct item_text *text, struct error *error) {
-    const unsigned char *bytes = (const unsigned char *)text->raw.data;
-    if (is_utf8(bytes, text->raw.size, text->has_ended) || !is_korean(bytes, text->raw.size))
-        return set_encoding(text, "UTF-8", error);
-    cli_note(text->cli, "the input is not UTF-8 and is read as Korean (CP949); --encoding chooses another");
-    return set_encoding(text, "CP949", error);
-}
-
 static void drop_raw(struct item_text *text, size_t size) {
     if (size == 0)
         return;
     text->raw.size -= size;
     memmove(text->raw.data, text->raw.data + size, text->raw.size + 1);
-}
-
-static void pass_raw(struct item_text *text, size_t size, struct buf *out) {
-    buf_append(out, buf_text(&text->raw), size);
-    drop_raw(text, size);
 }
 
 /* Fails only once the text before the fault has been handed out, so that the caller knows the line. */
@@ -192,34 +154,23 @@ static bool convert(struct item_text *text, struct buf *out, struct error *error
     return !is_stuck || error_set(error, ERROR_REJECT, "encoding", "not %s text: check --encoding", text->encoding);
 }
 
-/* `is_waiting`: more input is on its way, so a guess can be put off. */
+/* `is_waiting`: more input is on its way, which may complete a byte order mark. */
 static bool decode(struct item_text *text, bool is_waiting, struct buf *out, struct error *error) {
     if (!text->has_magic && (text->raw.size == 0 || (text->raw.size < MAGIC_SIZE && is_waiting)))
         return true;
     if (!text->has_magic && !read_magic(text, error))
         return false;
-    if (text->encoding == NULL) {
-        size_t ascii = 0;
-        while (ascii < text->raw.size && (unsigned char)text->raw.data[ascii] < 0x80)
-            ascii++;
-        pass_raw(text, ascii, out);
-        if (text->raw.size == 0 || (text->raw.size < EVIDENCE_SIZE && is_waiting))
-            return true;
-        if (!guess_encoding(text, error))
-            return false;
-    }
     if (text->converter != NULL)
         return convert(text, out, error);
-    pass_raw(text, text->raw.size, out);
+    buf_append(out, buf_text(&text->raw), text->raw.size);
+    buf_reset(&text->raw);
     return true;
 }
 
 /* ---- the stream ---- */
 
-bool item_text_open(struct cli *cli, int descriptor, const char *encoding, struct item_text **ret_text,
-                    struct error *error) {
+bool item_text_open(int descriptor, const char *encoding, struct item_text **ret_text, struct error *error) {
     struct item_text *text = memory_alloc(sizeof *text);
-    text->cli = cli;
     text->descriptor = descriptor;
     if (encoding != NULL && !set_encoding(text, encoding, error)) {
         item_text_free(text);

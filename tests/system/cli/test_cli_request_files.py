@@ -27,7 +27,6 @@ def items(done, code=YES):
 SAME = {
     "plain": TABLE,
     "Excel's CSV UTF-8": "\ufeff" + TABLE.replace("\n", "\r\n"),
-    "Excel's Korean CSV": TABLE.replace("\n", "\r\n").encode("cp949"),
     "Excel's Unicode text": TABLE.replace(",", "\t").replace("\n", "\r\n").encode("utf-16"),
     "big-endian": ("\ufeff" + TABLE).encode("utf-16-be"),
     "old Mac": TABLE.replace("\n", "\r"),
@@ -38,8 +37,8 @@ SAME = {
     "empty last column": TABLE.replace("\n", ",\n"),
     "no final line end": TABLE[:-1],
     "gzip": gzip.compress(TABLE.encode()),
-    "joined gzip": gzip.compress(TABLE[:20].encode("cp949")) + gzip.compress(TABLE[20:].encode("cp949")),
-    "Korean title": TABLE.replace("key", "파일명").encode("cp949"),
+    "joined gzip": gzip.compress(TABLE[:20].encode()) + gzip.compress(TABLE[20:].encode()),
+    "Korean title": TABLE.replace("key", "파일명"),
 }
 
 
@@ -52,7 +51,8 @@ def test_a_table_is_read_however_it_was_saved(read, variant):
 def test_characters_survive_the_borders_of_chunks(read, encoding):
     names = [f"{n:x>30}" for n in range(3000)] + [f"음원/{n}/가나다라마바사" for n in range(20000)]
     text = "\n".join(names).encode(encoding)
-    assert list(items(read(text))) == list(items(read(gzip.compress(text)))) == names
+    options = ("--encoding", "CP949") if encoding == "cp949" else ()
+    assert list(items(read(text, *options))) == list(items(read(gzip.compress(text), *options))) == names
 
 
 def test_columns_can_be_chosen(read):
@@ -89,7 +89,9 @@ def test_an_s3_inventory(read):
         (TABLE + '"c/3.gz,1,x\n', (), "inside a quoted cell"),
         (TABLE + '"c/3".gz,1,x\n', (), "line 4: misplaced quote"),
         ("key,n\na,1\ncafé,1\n".encode("latin-1"), (), "line 3: not UTF-8"),
-        (TABLE.encode("cp949") + b"\xff\xff,1,x\n", (), "not CP949"),
+        (TABLE.encode("cp949"), (), "line 2: not UTF-8 text: name its encoding, for example --encoding CP949"),
+        (TABLE.replace("key", "파일명").encode("cp949"), (), "--encoding CP949"),
+        (TABLE.encode("cp949") + b"\xff\xff,1,x\n", ("--encoding", "CP949"), "not CP949"),
         (TABLE.encode("utf-16-le"), (), "--encoding UTF-16LE"),
         (gzip.compress(TABLE.encode(), mtime=0)[:-9], (), "truncated"),
         (gzip.compress(TABLE.encode(), mtime=0)[:-8] + bytes(8), (), "damaged"),
