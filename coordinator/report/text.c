@@ -167,20 +167,6 @@ void text_append_base64(struct buf *buf, const void *bytes, size_t size) {
     }
 }
 
-void text_append_member(struct buf *buf, const char *name, const void *bytes, size_t size) {
-    if (bytes == NULL)
-        return;
-    bool is_text = text_is_utf8(bytes, size);
-    buf_appendf(buf, ",\"%s%s\":", name, is_text ? "" : "_base64");
-    if (is_text) {
-        buf_json_string(buf, bytes, size);
-        return;
-    }
-    buf_append_byte(buf, '"');
-    text_append_base64(buf, bytes, size);
-    buf_append_byte(buf, '"');
-}
-
 void text_append_shell_word(struct buf *buf, const char *text) {
     static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._:@/+=-";
     if (isalnum((unsigned char)*text) && text[strspn(text, plain)] == '\0') {

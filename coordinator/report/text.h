@@ -33,8 +33,6 @@ void text_append_escaped(struct buf *buf, const char *bytes, size_t size);
 bool text_is_utf8(const void *bytes, size_t size); /* U+0000 is not text here: JSON parsers choke on it */
 bool text_is_blank(const char *text);              /* nothing but spaces, also wide and invisible ones */
 void text_append_base64(struct buf *buf, const void *bytes, size_t size);
-/* A member of a JSON object that is not its first: "name" with a text, or "name_base64" where the bytes are no text. Nothing for NULL. */
-void text_append_member(struct buf *buf, const char *name, const void *bytes, size_t size);
 
 /* Appends the text as one word of a shell command, in single quotes if it needs them. */
 void text_append_shell_word(struct buf *buf, const char *text);

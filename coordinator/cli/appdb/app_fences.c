@@ -3,6 +3,7 @@
 
 #include "common/log.h"
 #include "coordinator/cli/appdb/app_job.h"
+#include "coordinator/cli/json_build.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -53,11 +54,8 @@ bool app_fences_has_pin_above(struct app_db *db, int64_t fence, bool *ret_found,
     return ask(db, sql, LOG_N(fence), &(struct app_reader){app_db_note_row, ret_found}, error);
 }
 
-static void append_generation(void *context, const struct app_row *row) {
-    struct buf *json = context;
-    buf_append_text(json, json->data[json->size - 1] == '{' ? "" : ",");
-    buf_json_string(json, row->values[0], strlen(row->values[0]));
-    buf_appendf(json, ":%s", row->values[1]);
+static void keep_generation(void *generations, const struct app_row *row) {
+    json_build_set(generations, row->values[0], json_integer(strtoll(row->values[1], NULL, 10)));
 }
 
 /* The clients' `once` takes the lease's name as the resource, and ends the key with #GENERATION from the second on. */
@@ -68,8 +66,8 @@ bool app_fences_append_generations(struct app_db *db, struct buf *json, struct e
               "FROM leasehold_effect WHERE CONVERT(effect USING latin1) REGEXP '#[1-9][0-9]{0,8}$' GROUP BY resource"
             : "SELECT resource, max(substring(effect FROM '#([1-9][0-9]{0,8})$')::int) FROM lease_gate.effect "
               "WHERE effect ~ '#[1-9][0-9]{0,8}$' GROUP BY resource";
-    buf_append_byte(json, '{');
-    bool is_ok = ask(db, sql, NULL, &(struct app_reader){append_generation, json}, error);
-    buf_append_byte(json, '}');
+    json_t *generations = json_build_object();
+    bool is_ok = ask(db, sql, NULL, &(struct app_reader){keep_generation, generations}, error);
+    json_build_finish(generations, json);
     return is_ok;
 }

@@ -1,7 +1,7 @@
 /* See app_job.h. */
 #include "coordinator/cli/appdb/app_job.h"
 
-#include "common/json_text.h"
+#include "coordinator/cli/json_build.h"
 #include "coordinator/compose/document.h"
 #include "coordinator/cli/cli_query.h"
 
@@ -43,39 +43,54 @@ static void append_fences(struct buf *fences, const char *text) {
     }
 }
 
-static void append_part(struct app_job *job, const char *const *values) {
+struct reading {
+    struct app_job *job;
+    json_t *parts;
+};
+
+static json_t *build_part(const char *const *values) {
+    json_t *part = json_build_object();
+    json_build_set_text(part, "part", values[PART]);
+    json_build_set_text(part, "state", values[STATE]);
+    if (values[PART][0] != '\0') {
+        json_build_set(part, "chunks", json_integer(values[COMMITS] != NULL ? strtoll(values[COMMITS], NULL, 10) : 0));
+        json_build_set_text(part, "position", values[POSITION]);
+    }
+    return part;
+}
+
+static void describe_part(struct app_job *job, const char *const *values) {
     const char *commits = values[COMMITS] != NULL ? values[COMMITS] : "0";
-    buf_append_text(&job->json, job->row_count == 0 ? "[{" : ",{");
-    json_text_put_string(&job->json, "part", values[PART]);
-    json_text_put_string(&job->json, "state", values[STATE]);
     if (values[PART][0] == '\0') {
         buf_append_text(&job->text, values[STATE]);
     } else {
-        buf_appendf(&job->json, ",\"chunks\":%s", commits);
-        json_text_put_string(&job->json, "position", values[POSITION]);
         buf_appendf(&job->text, "%s%s: %s, %s chunk%s", job->text.size > 0 ? "; " : "", values[PART], values[STATE],
                     commits, strcmp(commits, "1") == 0 ? "" : "s");
         if (values[POSITION] != NULL)
             buf_appendf(&job->text, ", at %s", values[POSITION]);
     }
-    buf_append_byte(&job->json, '}');
 }
 
 static void keep_part(void *context, const struct app_row *row) {
-    struct app_job *job = context;
+    struct reading *reading = context;
+    struct app_job *job = reading->job;
     append_fences(&job->fences, row->values[FENCE]);
     append_fences(&job->fences, row->values[FENCES]);
-    append_part(job, row->values);
+    describe_part(job, row->values);
+    json_build_add(reading->parts, build_part(row->values));
     job->is_mixed |= row->values[PART][0] == '\0' && strcmp(row->values[STATE], "mixed") == 0;
     job->row_count++;
 }
 
 bool app_job_read(struct app_db *db, const char *run, struct app_job *ret_job, struct error *error) {
     *ret_job = (struct app_job){0};
+    struct reading reading = {ret_job, json_build_array()};
     ret_job->has_table =
-        app_job_query(db, cli_query("appdb/job_record"), &run, 1, &(struct app_reader){keep_part, ret_job}, error);
+        app_job_query(db, cli_query("appdb/job_record"), &run, 1, &(struct app_reader){keep_part, &reading}, error);
     if (ret_job->row_count > 0)
-        buf_append_byte(&ret_job->json, ']');
+        json_build_finish(reading.parts, &ret_job->json);
+    else
+        json_decref(reading.parts);
     if (!ret_job->has_table && strcmp(error->code, "42501") == 0) /* MySQL also says so if the table does not exist */
         return error_prefix(error, "run 'leasectl guard grant' for this login");
     return ret_job->has_table || is_missing_table(error);

@@ -2,7 +2,6 @@
 #include "coordinator/cli/appdb/transfer_record.h"
 
 #include "common/clock.h"
-#include "common/json_text.h"
 #include "common/log.h"
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/cli_query.h"
@@ -93,28 +92,29 @@ long transfer_record_get_payment(const struct transfer_record *record) {
     return record->payment.size > 0 ? strtol(record->payment.data, NULL, 10) : 1;
 }
 
-static void put_unless_empty(struct buf *json, const char *name, const struct buf *text) {
-    json_text_put_string(json, name, text->size > 0 ? text->data : NULL);
+static void set_unless_empty(json_t *object, const char *name, const struct buf *text) {
+    json_build_set_text(object, name, text->size > 0 ? text->data : NULL);
 }
 
 void transfer_record_append_payload(const struct transfer_record *record, struct buf *json) {
     bool is_released = record->seal.size > 0;
     const char *amount = buf_text(is_released ? &record->due : &record->amount);
-    buf_append_byte(json, '{');
-    json_text_put_string(json, "amount", strpbrk(amount, "123456789") != NULL ? amount : "0");
-    json_text_put_string(json, "seal", is_released ? buf_text(&record->seal) : NO_SEAL);
-    put_unless_empty(json, "currency", &record->currency);
-    buf_append_byte(json, '}');
+    json_t *payload = json_build_object();
+    json_build_set_text(payload, "amount", strpbrk(amount, "123456789") != NULL ? amount : "0");
+    json_build_set_text(payload, "seal", is_released ? buf_text(&record->seal) : NO_SEAL);
+    set_unless_empty(payload, "currency", &record->currency);
+    json_build_finish(payload, json);
 }
 
 void transfer_record_append_report(const struct transfer_record *record, struct buf *json) {
-    buf_appendf(json, "{\"payment\":%ld", transfer_record_get_payment(record));
-    put_unless_empty(json, "state", &record->state);
-    put_unless_empty(json, "amount", &record->amount);
-    put_unless_empty(json, "currency", &record->currency);
-    json_text_put_string(json, "verdict",
-                         transfer_record_is_paid_elsewhere(record) ? "paid_elsewhere" : buf_text(&record->verdict));
-    buf_append_byte(json, '}');
+    json_t *report = json_build_object();
+    json_build_set(report, "payment", json_integer(transfer_record_get_payment(record)));
+    set_unless_empty(report, "state", &record->state);
+    set_unless_empty(report, "amount", &record->amount);
+    set_unless_empty(report, "currency", &record->currency);
+    json_build_set_text(report, "verdict",
+                        transfer_record_is_paid_elsewhere(record) ? "paid_elsewhere" : buf_text(&record->verdict));
+    json_build_finish(report, json);
 }
 
 static void keep_prefix(void *prefix, const struct app_row *row) {
@@ -342,12 +342,10 @@ bool transfer_record_read_many(struct app_db *db, const char *const *references,
         const char *payee = NULL;
         if (!split(references[first], &run, &payee, error))
             return false;
-        for (; end < count && strncmp(references[end], references[first], run.size + 1) == 0; end++) {
-            payee = references[end] + run.size + 1;
-            buf_append_byte(&payees, end == first ? '[' : ',');
-            buf_json_string(&payees, payee, strlen(payee));
-        }
-        buf_append_byte(&payees, ']');
+        json_t *list = json_build_array();
+        for (; end < count && strncmp(references[end], references[first], run.size + 1) == 0; end++)
+            json_build_add_text(list, references[end] + run.size + 1);
+        json_build_finish(list, &payees);
         is_ok = query_record(db, query, (const char *const[]){buf_text(&run), buf_text(&payees)}, 2,
                              &(struct app_reader){keep_numbered_row, records + first}, error);
         buf_release(&run);
@@ -357,29 +355,31 @@ bool transfer_record_read_many(struct app_db *db, const char *const *references,
 }
 
 bool transfer_record_append_request(struct app_db *db, const char *reference, const struct transfer_record *record,
-                                    struct buf *requests, struct error *error) {
+                                    json_t *requests, struct error *error) {
     struct buf payload = BUF_INIT;
     transfer_record_append_payload(record, &payload);
-    buf_append_text(requests, requests->size == 0 ? "[[" : ",[");
-    buf_json_string(requests, reference, strlen(reference));
-    buf_append_byte(requests, ',');
-    buf_json_string(requests, payload.data, payload.size);
-    buf_append_byte(requests, ']');
+    json_t *request = json_build_array();
+    json_build_add_text(request, reference);
+    json_build_add_text(request, buf_text(&payload));
+    json_build_add(requests, request);
     buf_release(&payload);
     return require_due(db, reference, record, error);
 }
 
-bool transfer_record_write_requests(struct app_db *db, const char *kind, struct buf *requests, struct error *error) {
+bool transfer_record_write_requests(struct app_db *db, const char *kind, json_t *requests, struct error *error) {
     const char *name =
         app_db_dialect(db) == APP_MYSQL ? "appdb/transfer_enqueue_many_mysql" : "appdb/transfer_enqueue_many";
-    if (requests->size == 0)
+    if (json_array_size(requests) == 0)
         return true;
-    buf_append_byte(requests, ']');
-    return app_db_query(db, cli_query(name), (const char *const[]){kind, buf_text(requests)}, 2, NULL, error);
+    struct buf text = BUF_INIT;
+    json_build_finish(json_incref(requests), &text);
+    bool is_ok = app_db_query(db, cli_query(name), (const char *const[]){kind, buf_text(&text)}, 2, NULL, error);
+    buf_release(&text);
+    return is_ok;
 }
 
 bool transfer_record_append_row(const char *reference, const struct transfer_record *record, const char *sends,
-                                struct buf *rows, struct error *error) {
+                                json_t *rows, struct error *error) {
     struct buf run = BUF_INIT;
     const char *payee = "";
     bool is_ok = split(reference, &run, &payee, error);
@@ -392,22 +392,23 @@ bool transfer_record_append_row(const char *reference, const struct transfer_rec
                                   buf_text(&record->detail),
                                   buf_text(&record->currency),
                                   buf_text(&record->verdict)};
-    buf_append_byte(rows, rows->size == 0 ? '[' : ',');
-    for (size_t i = 0; i < sizeof values / sizeof *values; i++) {
-        buf_append_byte(rows, i == 0 ? '[' : ',');
-        buf_json_string(rows, values[i], strlen(values[i]));
-    }
-    buf_append_byte(rows, ']');
+    json_t *row = json_build_array();
+    for (size_t i = 0; i < sizeof values / sizeof *values; i++)
+        json_build_add_text(row, values[i]);
+    json_build_add(rows, row);
     buf_release(&run);
     return is_ok;
 }
 
-bool transfer_record_write_rows(struct app_db *db, struct buf *rows, struct error *error) {
+bool transfer_record_write_rows(struct app_db *db, json_t *rows, struct error *error) {
     const char *name = app_db_dialect(db) == APP_MYSQL ? "appdb/transfer_mark_mysql" : "appdb/transfer_mark";
-    if (rows->size == 0)
+    if (json_array_size(rows) == 0)
         return true;
-    buf_append_byte(rows, ']');
-    return query_record(db, name, (const char *const[]){buf_text(rows)}, 1, NULL, error);
+    struct buf text = BUF_INIT;
+    json_build_finish(json_incref(rows), &text);
+    bool is_ok = query_record(db, name, (const char *const[]){buf_text(&text)}, 1, NULL, error);
+    buf_release(&text);
+    return is_ok;
 }
 
 static bool add_records(struct app_db *db, const char *amounts, struct error *error) {

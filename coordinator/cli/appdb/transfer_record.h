@@ -3,6 +3,7 @@
 #define LEASE_CLI_TRANSFER_RECORD_H
 
 #include "coordinator/cli/appdb/app_db.h"
+#include "coordinator/cli/json_build.h"
 
 /* A Sender repeats no request after this many sends under one key. It still asks the bank, and then a person decides.
  */
@@ -91,13 +92,13 @@ bool transfer_record_read_many(struct app_db *db, const char *const *references,
 /* As transfer_record_enqueue: the first adds a transfer to a list that starts empty, and the second enqueues the list.
  */
 bool transfer_record_append_request(struct app_db *db, const char *reference, const struct transfer_record *record,
-                                    struct buf *requests, struct error *error) MUST_USE;
-bool transfer_record_write_requests(struct app_db *db, const char *kind, struct buf *requests, struct error *error)
+                                    json_t *requests, struct error *error) MUST_USE;
+bool transfer_record_write_requests(struct app_db *db, const char *kind, json_t *requests, struct error *error)
     MUST_USE;
 /* Adds the record to a list that starts empty, and writes the list. */
 bool transfer_record_append_row(const char *reference, const struct transfer_record *record, const char *sends,
-                                struct buf *rows, struct error *error) MUST_USE;
-bool transfer_record_write_rows(struct app_db *db, struct buf *rows, struct error *error) MUST_USE;
+                                json_t *rows, struct error *error) MUST_USE;
+bool transfer_record_write_rows(struct app_db *db, json_t *rows, struct error *error) MUST_USE;
 /* Records that each unpaid transfer may have been sent since then, and must not be sent without an operator. */
 bool transfer_record_doubt_all(struct app_db *db, int64_t since_us, struct error *error) MUST_USE;
 /* For a database without a copy of the operators' decisions: leaves to an operator each transfer that may be stopped.

@@ -1,6 +1,7 @@
 /* See history.h. An entry is the text "KEY SECTION VALUE". */
 #include "coordinator/cli/apply/history.h"
 
+#include "coordinator/cli/json_build.h"
 #include "coordinator/cli/setup_query.h"
 #include "coordinator/compose/document.h"
 #include "coordinator/cli/cli_query.h"
@@ -101,12 +102,10 @@ bool history_write(struct plan *plan, bool is_complete, struct error *error) {
     const char *entry = NULL;
     for (size_t i = 0; !is_complete && (entry = earlier_entry(plan, i)) != NULL; i++)
         buf_append(&plan->entries, entry, strlen(entry) + 1);
-    buf_append_byte(&json, '[');
-    for (size_t at = 0; at < plan->entries.size; at += strlen(plan->entries.data + at) + 1) {
-        buf_append_text(&json, at > 0 ? "," : "");
-        buf_json_string(&json, plan->entries.data + at, strlen(plan->entries.data + at));
-    }
-    buf_append_byte(&json, ']');
+    json_t *entries = json_build_array();
+    for (size_t at = 0; at < plan->entries.size; at += strlen(plan->entries.data + at) + 1)
+        json_build_add_text(entries, plan->entries.data + at);
+    json_build_finish(entries, &json);
     const char *const parameters[] = {setup_file_get(&plan->file, "name"), plan->database.text, buf_text(&json), NULL};
     bool is_ok = setup_write(plan->coordinator, cli_query("apply/history_write"), parameters, error);
     buf_release(&json);

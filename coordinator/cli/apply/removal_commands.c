@@ -3,6 +3,7 @@
 #include "coordinator/cli/apply/removal_commands.h"
 
 #include "coordinator/cli/appdb/app_job.h"
+#include "coordinator/cli/json_build.h"
 #include "coordinator/cli/setup_query.h"
 #include "coordinator/cli/cli_query.h"
 #include "coordinator/report/text.h"
@@ -58,10 +59,8 @@ static enum cli_exit add_application(struct advice *advice) {
     return code;
 }
 
-static void add_element(void *context, const struct app_row *row) {
-    struct buf *json = context;
-    buf_append_text(json, json->size > 1 ? "," : "");
-    buf_json_string(json, row->values[0], row->sizes[0]);
+static void add_element(void *array, const struct app_row *row) {
+    json_build_add_text(array, row->values[0]);
 }
 
 /* Appends a JSON array. An application without jobs has no record of them. */
@@ -70,9 +69,9 @@ static bool list_jobs(struct plan *plan, struct buf *json, struct error *error) 
         plan->dialect == APP_MYSQL
             ? "SELECT DISTINCT SUBSTRING_INDEX(run, '/', 2) FROM leasehold_job WHERE run NOT LIKE '%/~%'"
             : "SELECT DISTINCT substring(run FROM '^[^/]*/?[^/]*') FROM leasehold_job WHERE run NOT LIKE '%/~%'";
-    buf_append_byte(json, '[');
-    bool is_ok = app_job_query(plan->db, sql, NULL, 0, &(struct app_reader){add_element, json}, error);
-    buf_append_byte(json, ']');
+    json_t *jobs = json_build_array();
+    bool is_ok = app_job_query(plan->db, sql, NULL, 0, &(struct app_reader){add_element, jobs}, error);
+    json_build_finish(jobs, json);
     return is_ok || app_db_is_unavailable(error);
 }
 

@@ -1,6 +1,7 @@
 /* leasectl hold: keeps everybody off some resources for a while. It is a run of the kind `maintenance`, whose holder is the operator. */
 #include "common/lease.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/json_build.h"
 #include "coordinator/compose/compose.h"
 #include "coordinator/cli/commands/send.h"
 #include "coordinator/cli/guard/pins.h"
@@ -21,17 +22,16 @@ static const struct argument_option options[] = {
 };
 
 static void append_resources(const struct arguments *arguments, struct buf *json) {
-    for (size_t i = 0; i < arguments->word_count; i++) {
-        buf_append_byte(json, i == 0 ? '[' : ',');
-        buf_json_string(json, arguments->words[i], strlen(arguments->words[i]));
-    }
-    buf_append_byte(json, ']');
+    json_t *resources = json_build_array();
+    for (size_t i = 0; i < arguments->word_count; i++)
+        json_build_add_text(resources, arguments->words[i]);
+    json_build_finish(resources, json);
 }
 
 static void append_payload(const char *reason, struct buf *json) {
-    buf_append_text(json, "{\"reason\":");
-    buf_json_string(json, reason, strlen(reason));
-    buf_append_byte(json, '}');
+    json_t *payload = json_build_object();
+    json_build_set_text(payload, "reason", reason);
+    json_build_finish(payload, json);
 }
 
 static bool set_numbers(struct document *data, const struct arguments *arguments, struct error *error) {

@@ -2,6 +2,7 @@
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/appdb/app_reports.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/json_build.h"
 #include "coordinator/cli/listing.h"
 
 #include <string.h>
@@ -11,6 +12,7 @@ struct additions {
     struct report_rows payload;
     struct app_job record;
     struct buf edits_text, edits_json; /* from the application's database */
+    json_t *edits;                     /* while they are read */
     bool is_period;
 };
 
@@ -32,8 +34,7 @@ static void fill_in(void *context, const char **values) {
 
 static void keep_edit(void *context, const struct app_row *row) {
     struct additions *more = context;
-    buf_append_byte(&more->edits_json, more->edits_text.size == 0 ? '[' : ',');
-    buf_json_string(&more->edits_json, row->values[0], row->sizes[0]);
+    json_build_add_text(more->edits, row->values[0]);
     buf_appendf(&more->edits_text, "%s%s", more->edits_text.size == 0 ? "" : "; ", row->values[0]);
 }
 
@@ -41,10 +42,11 @@ static void keep_edit(void *context, const struct app_row *row) {
 static void ask_application(struct cli *cli, const char *run, struct additions *more) {
     struct app_db *db = NULL;
     struct error error;
+    more->edits = json_build_array();
     if (!app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) || !app_job_read(db, run, &more->record, &error) ||
         !app_reports_find_late_edits(cli, db, run, &(struct app_reader){keep_edit, more}, &error))
         cli_note(cli, "the record and late edits in the application's database are not shown: %s", error.message);
-    buf_append_byte(&more->edits_json, ']');
+    json_build_finish(more->edits, &more->edits_json);
     app_db_free(db);
 }
 

@@ -3,6 +3,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/dlq/letters.h"
 #include "coordinator/cli/cli_query.h"
+#include "coordinator/cli/json_build.h"
 #include "coordinator/report/text.h"
 
 #include <string.h>
@@ -69,39 +70,38 @@ static void print_text(struct cli *cli, const struct show *show, const char *con
 
 /* ---- for programs ---- */
 
-static void append_headers(const struct show *show, struct buf *json) {
+static json_t *build_headers(const struct show *show) {
     size_t size, position = 0;
     struct message_header header;
     const uint8_t *headers = part(show, 2, &size);
-    const char *separator = "";
-    buf_append_text(json, ",\"headers\":[");
+    json_t *list = json_build_array();
     while (headers_next(headers, size, &position, &header)) {
-        buf_appendf(json, "%s{\"name\":", separator);
-        buf_json_string(json, header.name, header.name_size);
-        text_append_member(json, "value", header.value, header.value_size);
-        buf_append_byte(json, '}');
-        separator = ",";
+        json_t *entry = json_build_object();
+        json_build_set(entry, "name", json_build_string(header.name, header.name_size));
+        json_build_set_bytes(entry, "value", header.value, header.value_size);
+        json_build_add(list, entry);
     }
-    buf_append_byte(json, ']');
+    return list;
 }
 
 static void print_json(struct cli *cli, const struct show *show, const char *const *values) {
     struct buf json = BUF_INIT;
     size_t size;
-    buf_appendf(&json, "{\"number\":%s", values[LETTER_NUMBER]);
-    for (size_t i = LETTER_NUMBER + 1; i < LETTER_COLUMNS; i++) {
+    json_t *letter = json_build_object();
+    for (size_t i = LETTER_NUMBER; i < LETTER_COLUMNS; i++) {
         const struct output_column *column = &report_dead_letters.columns[i];
         if (values[i] != NULL && column->kind == OUTPUT_NUMBER)
-            buf_appendf(&json, ",\"%s\":%s", column->name, values[i]);
+            json_build_set(letter, column->name, json_integer(strtoll(values[i], NULL, 10)));
         else if (values[i] != NULL)
-            text_append_member(&json, column->name, values[i], strlen(values[i]));
+            json_build_set_bytes(letter, column->name, values[i], strlen(values[i]));
     }
     const void *key = part(show, 0, &size);
-    text_append_member(&json, "key", key, size);
+    json_build_set_bytes(letter, "key", key, size);
     const void *value = part(show, 1, &size);
-    text_append_member(&json, "value", value, size);
-    append_headers(show, &json);
-    fprintf(cli->out, "%s}\n", buf_text(&json));
+    json_build_set_bytes(letter, "value", value, size);
+    json_build_set(letter, "headers", build_headers(show));
+    json_build_finish(letter, &json);
+    fprintf(cli->out, "%s\n", buf_text(&json));
     buf_release(&json);
 }
 

@@ -1,6 +1,7 @@
 /* leasectl request: packs the items of a file into bulk requests. */
 #include "common/event.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/json_build.h"
 #include "coordinator/cli/messages/exchange.h"
 #include "coordinator/cli/items/item_file.h"
 #include "coordinator/cli/items/item_group.h"
@@ -80,10 +81,11 @@ static bool count_result(void *context, const struct document *result, struct er
 static bool flush(struct request *request, struct error *error) {
     if (request->message.count == 0)
         return true;
-    char members[80];
-    snprintf(members, sizeof members, "\"again\":%s,\"delay_ms\":%lld%s",
-             arguments_has(&request->cli->arguments, "again") ? "true" : "false", (long long)request->delay_ms,
-             request->file.is_verbatim ? ",\"verbatim\":true" : "");
+    json_t *members = json_build_object();
+    json_build_set(members, "again", json_boolean(arguments_has(&request->cli->arguments, "again")));
+    json_build_set(members, "delay_ms", json_integer(request->delay_ms));
+    if (request->file.is_verbatim)
+        json_build_set(members, "verbatim", json_true());
     bool is_ok =
         exchange_send(request->exchange, request->subject, item_message_close(&request->message, members), error) &&
         exchange_drain(request->exchange, error);

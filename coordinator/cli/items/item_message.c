@@ -18,6 +18,7 @@ static size_t count_elements(const char *payload) {
     return count;
 }
 
+/* The payload stays text, so that its numbers keep their spelling. */
 static void append_item(struct buf *json, const char *name, const char *payload, int64_t serial) {
     buf_append_text(json, "{\"lease\":");
     buf_json_string(json, name, strlen(name));
@@ -39,8 +40,11 @@ bool item_message_add(struct item_message *message, const char *name, const char
     return true;
 }
 
-const char *item_message_close(struct item_message *message, const char *members) {
-    buf_appendf(&message->data, "],%s}", members);
+const char *item_message_close(struct item_message *message, json_t *members) {
+    struct buf text = BUF_INIT;
+    json_build_finish(members, &text);
+    buf_appendf(&message->data, "],%s", buf_text(&text) + strlen("{"));
+    buf_release(&text);
     return buf_text(&message->data);
 }
 

@@ -4,6 +4,7 @@
 
 #include "common/buf.h"
 #include "common/error.h"
+#include "coordinator/cli/json_build.h"
 
 #include <stdint.h>
 
@@ -15,8 +16,8 @@ struct item_message {
 
 /* False if the message is full. An empty one takes any valid item. `serial` is 0 for none. */
 bool item_message_add(struct item_message *message, const char *name, const char *payload, int64_t serial);
-/* The finished data, borrowed. `members` are its other fields, as JSON without braces. */
-const char *item_message_close(struct item_message *message, const char *members);
+/* The finished data, borrowed. It takes `members`, an object with at least one further field. */
+const char *item_message_close(struct item_message *message, json_t *members);
 void item_message_release(struct item_message *message);
 
 /* One invalid item would make the coordinator refuse its whole message, so these two use its decoder first. */

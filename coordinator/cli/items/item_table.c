@@ -3,6 +3,7 @@
 
 #include "common/config_text.h"
 #include "coordinator/cli/items/item_row.h"
+#include "coordinator/cli/json_build.h"
 #include "coordinator/report/text.h"
 
 #include <fnmatch.h>
@@ -189,17 +190,16 @@ static const char *find_doubt(const struct item_table *table, const char *name) 
 }
 
 static void append_payload(const struct item_table *table, struct buf *payload) {
+    json_t *fields = json_build_object();
     for (size_t i = 0; i < table->field_count; i++) {
-        const char *name = table->fields[i].name, *value = table->row.cells[table->fields[i].column];
-        if (*value == '\0')
-            continue;
-        buf_append_byte(payload, payload->size == 0 ? '{' : ',');
-        buf_json_string(payload, name, strlen(name));
-        buf_append_byte(payload, ':');
-        buf_json_string(payload, value, strlen(value));
+        const char *value = table->row.cells[table->fields[i].column];
+        if (*value != '\0')
+            json_build_set_text(fields, table->fields[i].name, value);
     }
-    if (payload->size > 0)
-        buf_append_byte(payload, '}');
+    if (json_object_size(fields) > 0)
+        json_build_finish(fields, payload);
+    else
+        json_decref(fields);
 }
 
 enum item_event item_table_add_line(struct item_table *table, const char *line, struct buf *name, struct buf *payload,

@@ -4,6 +4,7 @@
 #include "common/clock.h"
 #include "common/lease.h"
 #include "coordinator/cli/cli_query.h"
+#include "coordinator/cli/json_build.h"
 
 #include <string.h>
 
@@ -14,8 +15,7 @@ struct wait {
     struct cli *cli;
     const char *kind;
     struct db *db;
-    struct buf page; /* a JSON array of names, not yet closed */
-    size_t page_count;
+    json_t *page;                   /* the names to ask about next */
     struct item_spool open, failed; /* of a failed item, the payload is its state, a space and its last error */
     size_t open_count, failed_count, finished_count;
     bool is_paused;
@@ -23,12 +23,15 @@ struct wait {
 
 static bool ask(struct wait *wait, struct db_result **ret_rows, struct error *error) {
     struct db_params params;
+    struct buf names = BUF_INIT;
+    json_build_finish(json_incref(wait->page), &names);
     db_params_init(&params);
     db_param_text(&params, wait->kind);
-    db_param_text(&params, buf_text(&wait->page));
+    db_param_text(&params, buf_text(&names));
     bool is_ok = (wait->db != NULL || cli_connect(wait->cli, 0, CLI_QUERY_MS, &wait->db, error)) &&
                  db_query_text(wait->db, cli_query("items/unfinished_items"), &params, ret_rows, error);
     db_params_release(&params);
+    buf_release(&names);
     return is_ok;
 }
 
@@ -47,9 +50,8 @@ static bool keep_row(struct wait *wait, const struct db_result *rows, size_t row
 
 static bool ask_page(struct wait *wait, struct error *error) {
     struct db_result *rows = NULL;
-    if (wait->page_count == 0)
+    if (json_array_size(wait->page) == 0)
         return true;
-    buf_append_byte(&wait->page, ']');
     while (!ask(wait, &rows, error)) {
         if (error->kind != ERROR_RETRY)
             return false;
@@ -61,18 +63,16 @@ static bool ask_page(struct wait *wait, struct error *error) {
     bool is_ok = true;
     for (size_t row = 0; is_ok && row < db_rows(rows); row++)
         is_ok = keep_row(wait, rows, row, error);
-    wait->finished_count += wait->page_count - db_rows(rows);
-    wait->page_count = 0;
-    buf_reset(&wait->page);
+    wait->finished_count += json_array_size(wait->page) - db_rows(rows);
+    json_array_clear(wait->page);
     db_result_free(rows);
     return is_ok;
 }
 
 static bool add_name(void *context, const struct item *item, struct error *error) {
     struct wait *wait = context;
-    buf_append_byte(&wait->page, wait->page_count++ == 0 ? '[' : ',');
-    buf_json_string(&wait->page, item->name, strlen(item->name));
-    return wait->page_count < LEASE_ITEMS_MAX || ask_page(wait, error);
+    json_build_add_text(wait->page, item->name);
+    return json_array_size(wait->page) < LEASE_ITEMS_MAX || ask_page(wait, error);
 }
 
 static bool print_failed(void *output, const struct item *item, struct error *error) {
@@ -100,7 +100,7 @@ static bool list_failed(struct wait *wait, struct error *error) {
 }
 
 bool item_wait(struct cli *cli, const char *kind, struct item_spool *items, size_t *ret_failed, struct error *error) {
-    struct wait wait = {.cli = cli, .kind = kind};
+    struct wait wait = {.cli = cli, .kind = kind, .page = json_build_array()};
     bool is_ok = true;
     for (int64_t note_us = 0; is_ok;) {
         int64_t begun_us = clock_monotonic_us();
@@ -121,7 +121,7 @@ bool item_wait(struct cli *cli, const char *kind, struct item_spool *items, size
     is_ok = is_ok && list_failed(&wait, error);
     *ret_failed = wait.failed_count;
     item_spool_release(&wait.failed);
-    buf_release(&wait.page);
+    json_decref(wait.page);
     db_free(wait.db);
     return is_ok;
 }

@@ -5,6 +5,7 @@
 #include "common/kafka_reader.h"
 #include "common/lease.h"
 #include "common/record.h"
+#include "coordinator/cli/json_build.h"
 #include "coordinator/report/text.h"
 
 #include <assert.h>
@@ -129,20 +130,18 @@ static bool is_own_header(const struct message_header *header) {
     return false;
 }
 
-static void append_headers(struct buf *buf, const struct message *message) {
-    const char *separator = "";
-    buf_append_text(buf, ",\"headers\":[");
+static json_t *build_headers(const struct message *message) {
+    json_t *list = json_build_array();
     for (size_t i = 0; i < message->header_count; i++) {
         const struct message_header *header = &message->headers[i];
         if (is_own_header(header))
             continue;
-        buf_appendf(buf, "%s{\"name\":", separator);
-        buf_json_string(buf, header->name, header->name_size);
-        text_append_member(buf, "value", header->value, header->value_size);
-        buf_append_byte(buf, '}');
-        separator = ",";
+        json_t *entry = json_build_object();
+        json_build_set(entry, "name", json_build_string(header->name, header->name_size));
+        json_build_set_bytes(entry, "value", header->value, header->value_size);
+        json_build_add(list, entry);
     }
-    buf_append_byte(buf, ']');
+    return list;
 }
 
 /* A dead letter carries somebody else's bytes; what we know of it stands in its headers. */
@@ -151,19 +150,20 @@ static void describe_dead_letter(const struct message *message, struct buf *json
         {"reason", "lease_dlq_reason"}, {"detail", "lease_dlq_detail"}, {"topic", "lease_dlq_topic"}, {"at", "lease_dlq_at"}};
     static const char *const numbers[][2] = {{"partition", "lease_dlq_partition"}, {"offset", "lease_dlq_offset"}};
     struct buf text = BUF_INIT;
-    buf_appendf(json, "{\"number\":%lld", (long long)header_number(message, HEADER_NUMBER, 0));
+    json_t *letter = json_build_object();
+    json_build_set(letter, "number", json_integer(header_number(message, HEADER_NUMBER, 0)));
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         header_text(message, texts[i][1], &text);
         if (text.size > 0)
-            text_append_member(json, texts[i][0], text.data, text.size);
+            json_build_set_bytes(letter, texts[i][0], text.data, text.size);
     }
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
-        buf_appendf(json, ",\"%s\":%lld", numbers[i][0], (long long)header_number(message, numbers[i][1], -1));
-    buf_appendf(json, ",\"bytes\":%zu", message->value_size);
-    text_append_member(json, "key", message->key, message->key_size);
-    text_append_member(json, "value", message->value, message->value_size);
-    append_headers(json, message);
-    buf_append_byte(json, '}');
+        json_build_set(letter, numbers[i][0], json_integer(header_number(message, numbers[i][1], -1)));
+    json_build_set(letter, "bytes", json_integer((json_int_t)message->value_size));
+    json_build_set_bytes(letter, "key", message->key, message->key_size);
+    json_build_set_bytes(letter, "value", message->value, message->value_size);
+    json_build_set(letter, "headers", build_headers(message));
+    json_build_finish(letter, json);
     buf_release(&text);
 }
 
@@ -180,10 +180,11 @@ static struct document *read_value(const struct message *message, enum topic_id 
         document_free(document);
     }
     if (json.size == 0) {
-        buf_append_text(&json, "{\"unreadable\":true");
-        text_append_member(&json, "key", message->key, message->key_size);
-        text_append_member(&json, "value", message->value, message->value_size);
-        buf_append_byte(&json, '}');
+        json_t *unreadable = json_build_object();
+        json_build_set(unreadable, "unreadable", json_true());
+        json_build_set_bytes(unreadable, "key", message->key, message->key_size);
+        json_build_set_bytes(unreadable, "value", message->value, message->value_size);
+        json_build_finish(unreadable, &json);
     }
     bool is_made = document_parse(buf_text(&json), json.size, &document, &error);
     buf_release(&json);

@@ -5,6 +5,7 @@
 #include "common/log.h"
 #include "common/rfc3339.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/json_build.h"
 #include "coordinator/cli/messages/word.h"
 #include "coordinator/cli/outbox/outbox_action.h"
 #include "coordinator/cli/outbox/outbox_db.h"
@@ -80,16 +81,12 @@ static void note_key(void *keys, const struct app_row *row) {
 
 /* Writes the keys of the call in progress as a JSON array: all, or those whose items ran. */
 static void write_keys(const struct restore *restore, bool has_all, struct buf *keys) {
+    json_t *list = json_build_array();
+    for (size_t i = restore->first; i < restore->end; i++)
+        if (has_all || restore->fates[i] == NO_ROW)
+            json_build_add_text(list, db_text(restore->items, i, ITEM_KEY, NULL));
     buf_reset(keys);
-    buf_append_byte(keys, '[');
-    for (size_t i = restore->first; i < restore->end; i++) {
-        const char *key = db_text(restore->items, i, ITEM_KEY, NULL);
-        if (!has_all && restore->fates[i] != NO_ROW)
-            continue;
-        buf_append_text(keys, keys->size > 1 ? "," : "");
-        buf_json_string(keys, key, strlen(key));
-    }
-    buf_append_byte(keys, ']');
+    json_build_finish(list, keys);
 }
 
 /* Of the items that ran, those with a row become AGAIN. Transfers get their records first, or they would be sent again.

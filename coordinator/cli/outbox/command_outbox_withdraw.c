@@ -79,7 +79,7 @@ static bool can_return(const struct sent_row *row) {
 static bool try_once(struct outbox_action *action, int64_t *ret_left, struct error *error) {
     int64_t shifted = 0, repeats = 0;
     if (!shift(action, "withdraw", &shifted, error) || !shift(action, "repeat", &repeats, error) ||
-        !outbox_sender_announce(&action->sender, &action->source, "", error) ||
+        !outbox_sender_announce(&action->sender, &action->source, json_build_object(), error) ||
         !outbox_sender_run(&action->sender, &action->source, (size_t)(repeats + OUTBOX_WINDOW) / LEASE_ITEMS_MAX,
                            error) ||
         !cancel_others(action, error) ||
@@ -208,7 +208,7 @@ static enum cli_exit withdraw(struct outbox_action *action) {
                         "nothing was stopped, because these are transfers: stop them with "
                         "'leasectl pause %s --actor NAME --reason TEXT'",
                         source->kind);
-    if (!action->is_dry && !outbox_sender_announce(&action->sender, &action->source, "", &error))
+    if (!action->is_dry && !outbox_sender_announce(&action->sender, &action->source, json_build_object(), &error))
         return outbox_action_fail(action, &error);
     if (!action->is_dry && !source->is_allowed)
         return cli_fail(cli, CLI_DATA, NULL, "nothing was changed, because this outbox is held: %s", source->advice);

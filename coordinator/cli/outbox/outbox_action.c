@@ -18,20 +18,14 @@ static void forget_sent(struct outbox_action *action) {
 }
 
 static bool read_arguments(struct outbox_action *action, struct error *error) {
-    const char *kind = action->cli->arguments.words[0], *actor = NULL, *reason = NULL;
+    const char *kind = action->cli->arguments.words[0];
     if (!lease_kind_is_well_formed(kind, strlen(kind)))
         return error_set(error, ERROR_REJECT, "usage", "invalid kind '%s'", kind);
     snprintf(action->source.kind, sizeof action->source.kind, "%s", kind);
     if (action->is_dry)
         return true;
-    if (!word_check_who(&action->cli->arguments, error) ||
-        !word_read_who(&action->cli->arguments, &actor, &reason, error))
-        return false;
-    buf_append_text(&action->who, "\"actor\":");
-    buf_json_string(&action->who, actor, strlen(actor));
-    buf_append_text(&action->who, ",\"reason\":");
-    buf_json_string(&action->who, reason, strlen(reason));
-    return true;
+    return word_check_who(&action->cli->arguments, error) &&
+           word_read_who(&action->cli->arguments, &action->actor, &action->reason, error);
 }
 
 static bool connect_all(struct outbox_action *action, struct error *error) {
@@ -61,17 +55,23 @@ enum cli_exit outbox_action_run(struct cli *cli, bool is_dry, outbox_action_fn *
     forget_sent(&action);
     db_free(action.db);
     outbox_sender_close(&action.sender);
-    buf_release(&action.who);
     return code;
+}
+
+/* Returns the operator's fields, and one more unless its text is NULL. */
+static json_t *build_data(const struct outbox_action *action, const char *name, const char *text) {
+    json_t *data = json_build_object();
+    json_build_set_text(data, "actor", action->actor);
+    json_build_set_text(data, "reason", action->reason);
+    json_build_set_text(data, name, text);
+    return data;
 }
 
 bool outbox_action_send(struct outbox_action *action, enum lease_command command, const char *subject, bool is_last,
                         struct error *error) {
     struct buf data = BUF_INIT;
-    buf_appendf(&data, "{%s", buf_text(&action->who));
-    if (action->cause != NULL && (command == LEASE_COMMAND_CANCEL || command == LEASE_COMMAND_DISMISS))
-        buf_appendf(&data, ",\"cause\":\"%s\"", action->cause);
-    buf_append_byte(&data, '}');
+    bool has_cause = command == LEASE_COMMAND_CANCEL || command == LEASE_COMMAND_DISMISS;
+    json_build_finish(build_data(action, "cause", has_cause ? action->cause : NULL), &data);
     bool is_ok = exchange_send_as(action->sender.exchange, command, subject, buf_text(&data), error) &&
                  (!is_last || exchange_drain(action->sender.exchange, error));
     buf_release(&data);
@@ -106,11 +106,9 @@ static bool read_pause(struct outbox_action *action, enum pause *ret_pause, stru
     return is_ok;
 }
 
-/* `members` follow the operator's fields. */
-static bool ask_for_pause(struct outbox_action *action, const char *members, enum pause *ret_pause,
-                          struct error *error) {
+static bool ask_for_pause(struct outbox_action *action, const char *cause, enum pause *ret_pause, struct error *error) {
     struct buf data = BUF_INIT;
-    buf_appendf(&data, "{%s%s}", buf_text(&action->who), members);
+    json_build_finish(build_data(action, "cause", cause), &data);
     bool is_ok =
         exchange_send_as(action->sender.exchange, LEASE_COMMAND_PAUSE, action->source.kind, buf_text(&data), error) &&
         exchange_drain(action->sender.exchange, error) && read_pause(action, ret_pause, error);
@@ -124,18 +122,14 @@ bool outbox_action_pause(struct outbox_action *action, bool *ret_was_paused, str
     if (!read_pause(action, &pause, error))
         return false;
     *ret_was_paused = pause == PAUSED || (pause == PAUSED_FOR_RESTORE && !is_restore);
-    if (pause == NOT_PAUSED && !ask_for_pause(action, is_restore ? ",\"cause\":\"restore\"" : "", &pause, error))
+    if (pause == NOT_PAUSED && !ask_for_pause(action, is_restore ? "restore" : NULL, &pause, error))
         return false;
     return pause != NOT_PAUSED || error_set(error, ERROR_FATAL, "not_paused", "the kind could not be paused");
 }
 
 bool outbox_action_allow(struct outbox_action *action, const char *how, struct error *error) {
-    struct buf members = BUF_INIT;
-    buf_appendf(&members, ",\"allow\":\"%s\",%s", how, buf_text(&action->who));
-    bool is_ok = outbox_sender_announce(&action->sender, &action->source, buf_text(&members), error) &&
-                 (!action->source.is_allowed || outbox_db_clear_refusal(action->sender.db, action->source.kind, error));
-    buf_release(&members);
-    return is_ok;
+    return outbox_sender_announce(&action->sender, &action->source, build_data(action, "allow", how), error) &&
+           (!action->source.is_allowed || outbox_db_clear_refusal(action->sender.db, action->source.kind, error));
 }
 
 static void keep_sent(void *context, const struct app_row *row) {
@@ -171,12 +165,10 @@ bool outbox_action_read(struct outbox_action *action, int64_t since_us, struct d
     struct buf keys = BUF_INIT;
     if (!read_sent(action, error))
         return false;
-    buf_append_byte(&keys, '[');
-    for (size_t i = 0; i < action->sent_count; i++) {
-        buf_append_text(&keys, i > 0 ? "," : "");
-        buf_json_string(&keys, action->sent[i].name, strlen(action->sent[i].name));
-    }
-    buf_append_byte(&keys, ']');
+    json_t *list = json_build_array();
+    for (size_t i = 0; i < action->sent_count; i++)
+        json_build_add_text(list, action->sent[i].name);
+    json_build_finish(list, &keys);
     bool is_ok = outbox_action_ask(action, "outbox/outbox_items", buf_text(&keys), LOG_N(since_us), ret_items, error);
     buf_release(&keys);
     return is_ok;

@@ -7,7 +7,7 @@
 struct outbox_action {
     struct cli *cli;
     bool is_dry;
-    struct buf who;    /* the operator's fields, without braces */
+    const char *actor, *reason;
     const char *cause; /* of its cancels and dismissals, which then stop no transfer; or NULL */
     struct outbox_sender sender;
     struct outbox_source source;

@@ -68,18 +68,23 @@ bool outbox_db_has_transfers(struct app_db *db, const char *kind, bool *ret_has_
     return app_db_query(db, sql, &kind, 1, &(struct app_reader){note_transfer, ret_has_transfers}, error);
 }
 
-void outbox_db_add_answer(struct buf *answers, const char *name, int64_t serial, const char *members) {
-    buf_append_text(answers, answers->size == 0 ? "[{\"name\":" : ",{\"name\":");
-    buf_json_string(answers, name, strlen(name));
-    buf_appendf(answers, ",\"serial\":%lld,%s}", (long long)serial, members);
+json_t *outbox_db_add_answer(json_t *answers, const char *name, int64_t serial, bool has_ended) {
+    json_t *answer = json_build_object();
+    json_build_set_text(answer, "name", name);
+    json_build_set(answer, "serial", json_integer(serial));
+    json_build_set(answer, "ended", json_boolean(has_ended));
+    json_build_add(answers, answer);
+    return answer;
 }
 
-bool outbox_db_settle(struct app_db *db, const char *kind, struct buf *answers, struct error *error) {
-    if (answers->size == 0)
+bool outbox_db_settle(struct app_db *db, const char *kind, json_t *answers, struct error *error) {
+    if (json_array_size(answers) == 0)
         return true;
-    buf_append_byte(answers, ']');
-    bool is_ok = outbox_db_call(db, "settle", (const char *const[]){kind, buf_text(answers), NULL}, NULL, error);
-    buf_reset(answers);
+    struct buf text = BUF_INIT;
+    json_build_finish(json_incref(answers), &text);
+    json_array_clear(answers);
+    bool is_ok = outbox_db_call(db, "settle", (const char *const[]){kind, buf_text(&text), NULL}, NULL, error);
+    buf_release(&text);
     return is_ok;
 }
 

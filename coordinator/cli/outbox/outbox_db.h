@@ -4,6 +4,7 @@
 #define LEASE_CLI_OUTBOX_DB_H
 
 #include "coordinator/cli/appdb/app_db.h"
+#include "coordinator/cli/json_build.h"
 
 /* The columns of `take` and of `status`. */
 enum { OUTBOX_NAME, OUTBOX_SERIAL, OUTBOX_PAYLOAD, OUTBOX_WAS_REFUSED };
@@ -35,10 +36,10 @@ bool outbox_db_select_waiting(struct app_db *db, const char *kind, const char *w
 bool outbox_db_has_transfers(struct app_db *db, const char *kind, bool *ret_has_transfers, struct error *error)
     MUST_USE;
 
-/* Collects what `settle` takes. `members` are the answer's other fields, as JSON without braces. */
-void outbox_db_add_answer(struct buf *answers, const char *name, int64_t serial, const char *members);
+/* Adds an answer to the array that `settle` takes. Returns the answer, borrowed, for further fields. */
+json_t *outbox_db_add_answer(json_t *answers, const char *name, int64_t serial, bool has_ended);
 /* Stores the answers, if any, and empties them. */
-bool outbox_db_settle(struct app_db *db, const char *kind, struct buf *answers, struct error *error) MUST_USE;
+bool outbox_db_settle(struct app_db *db, const char *kind, json_t *answers, struct error *error) MUST_USE;
 
 /* Whether a call has failed because the outbox lacks the routine. The second function then says what to do. */
 bool outbox_db_is_missing(const struct error *error);

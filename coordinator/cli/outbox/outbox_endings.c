@@ -84,23 +84,23 @@ void outbox_endings_note(struct outbox_endings *endings, const struct document *
 
 bool outbox_endings_settle(struct outbox_endings *endings, struct app_db *db, const char *kind, size_t *count,
                            struct error *error) {
-    struct buf answers = BUF_INIT;
+    json_t *answers = json_build_array();
     size_t size = strlen(kind);
     bool is_ok = true;
     for (struct ending **link = &endings->ended; is_ok && *link != NULL;) {
         struct ending *ending = *link;
         if (strncmp(ending->key, kind, size) == 0 && ending->key[size] == '/') {
-            outbox_db_add_answer(&answers, ending->key + size + 1, ending->serial, "\"ended\":true");
+            outbox_db_add_answer(answers, ending->key + size + 1, ending->serial, true);
             *link = ending->next;
             free(ending);
             ++*count;
         } else {
             link = &ending->next;
         }
-        if (*link == NULL || answers.size > EVENT_VALUE_MAX)
-            is_ok = outbox_db_settle(db, kind, &answers, error);
+        if (*link == NULL || json_array_size(answers) == LEASE_ITEMS_MAX)
+            is_ok = outbox_db_settle(db, kind, answers, error);
     }
-    buf_release(&answers);
+    json_decref(answers);
     return is_ok;
 }
 

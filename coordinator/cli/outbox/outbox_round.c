@@ -116,28 +116,29 @@ void outbox_round_note(struct outbox_round *round, const struct document *result
 }
 
 bool outbox_round_settle(struct outbox_round *round, struct app_db *db, struct error *error) {
-    struct buf answers = BUF_INIT, members = BUF_INIT;
+    json_t *answers = json_build_array();
     for (size_t i = 0; i < round->taken; i++) {
         const struct outbox_row *row = &round->rows[i];
         if (!row->has_ended && !row->was_refused && row->refusal == NULL)
             continue;
         round->ended += row->has_ended;
-        buf_reset(&members);
-        buf_appendf(&members, "\"ended\":%s%s", row->has_ended ? "true" : "false",
-                    row->has_not_begun ? ",\"not_begun\":true" : "");
-        if (row->refusal != NULL) {
-            buf_append_text(&members, ",\"refusal\":");
-            buf_json_string(&members, row->refusal, strlen(row->refusal));
-        }
-        outbox_db_add_answer(&answers, row->name, row->serial, buf_text(&members));
+        json_t *answer = outbox_db_add_answer(answers, row->name, row->serial, row->has_ended);
+        if (row->has_not_begun)
+            json_build_set(answer, "not_begun", json_true());
+        json_build_set_text(answer, "refusal", row->refusal);
     }
-    bool is_ok = outbox_db_settle(db, round->kind, &answers, error);
-    buf_release(&answers);
-    buf_release(&members);
+    bool is_ok = outbox_db_settle(db, round->kind, answers, error);
+    json_decref(answers);
     return is_ok;
 }
 
 /* ---- requests ---- */
+
+static const char *close_verbatim(struct item_message *message) {
+    json_t *members = json_build_object();
+    json_build_set(members, "verbatim", json_true());
+    return item_message_close(message, members);
+}
 
 /* Sends the newest rows, or the others, from *at on that fit into one message. An invalid one would get them all
  * refused. */
@@ -163,9 +164,8 @@ static bool send_message(struct outbox_round *round, bool of_newest, size_t *at,
     }
     round->messages += message.count > 0;
     snprintf(subject, sizeof subject, "%s%zu", round->subject, number);
-    bool is_ok = message.count == 0 ||
-                 (exchange_send(exchange, subject, item_message_close(&message, "\"verbatim\":true"), error) &&
-                  (number % UNANSWERED_MAX != 0 || exchange_drain(exchange, error)));
+    bool is_ok = message.count == 0 || (exchange_send(exchange, subject, close_verbatim(&message), error) &&
+                                        (number % UNANSWERED_MAX != 0 || exchange_drain(exchange, error)));
     item_message_release(&message);
     return is_ok;
 }

@@ -53,14 +53,15 @@ void outbox_sender_close(struct outbox_sender *sender) {
     *sender = (struct outbox_sender){0};
 }
 
-static bool send_announcement(struct outbox_sender *sender, struct outbox_source *source, const char *members,
+static bool send_announcement(struct outbox_sender *sender, struct outbox_source *source, json_t *members,
                               struct error *error) {
     struct buf data = BUF_INIT;
-    if (!outbox_source_identify(source, sender->db, error))
+    if (!outbox_source_identify(source, sender->db, error)) {
+        json_decref(members);
         return false;
-    buf_append_byte(&data, '{');
-    outbox_source_append(source, &data);
-    buf_appendf(&data, "%s}", members);
+    }
+    outbox_source_describe(source, members);
+    json_build_finish(members, &data);
     sender->source = source;
     bool is_ok = exchange_send_as(sender->exchange, LEASE_COMMAND_ANNOUNCE, OUTBOX_SUBJECT, buf_text(&data), error);
     buf_release(&data);
@@ -68,13 +69,14 @@ static bool send_announcement(struct outbox_sender *sender, struct outbox_source
 }
 
 /* The first answer tells the highest mark, and only the second can compare the database with it. */
-bool outbox_sender_announce(struct outbox_sender *sender, struct outbox_source *source, const char *members,
+bool outbox_sender_announce(struct outbox_sender *sender, struct outbox_source *source, json_t *members,
                             struct error *error) {
     source->has_known &= source->is_allowed && clock_monotonic_us() - source->answered_us < KNOWN_US;
     bool is_first = !source->has_known;
     bool is_ok = send_announcement(sender, source, members, error) && exchange_drain(sender->exchange, error);
     if (is_ok && is_first && source->has_known)
-        is_ok = send_announcement(sender, source, "", error) && exchange_drain(sender->exchange, error);
+        is_ok =
+            send_announcement(sender, source, json_build_object(), error) && exchange_drain(sender->exchange, error);
     sender->source = NULL;
     return is_ok;
 }
@@ -92,13 +94,14 @@ bool outbox_sender_report(struct outbox_sender *sender, struct outbox_source *so
     if (source->was_forwarded && !outbox_db_has_transfers(sender->db, source->kind, &resumes, error))
         return false;
     source->has_known &= sender->purge == NULL || !outbox_purge_needs_floor(sender->purge);
-    struct buf members = BUF_INIT;
-    buf_appendf(&members, ",\"highest_fence\":%lld,\"late_ms\":%lld,\"refused\":%lld,\"copied\":%lld%s",
-                (long long)sender->highest_fence, (long long)source->late_ms, (long long)source->refused,
-                (long long)source->decisions.copied, resumes ? ",\"resumes\":true" : "");
-    bool is_ok = outbox_sender_announce(sender, source, buf_text(&members), error);
-    buf_release(&members);
-    return is_ok;
+    json_t *members = json_build_object();
+    json_build_set(members, "highest_fence", json_integer(sender->highest_fence));
+    json_build_set(members, "late_ms", json_integer(source->late_ms));
+    json_build_set(members, "refused", json_integer(source->refused));
+    json_build_set(members, "copied", json_integer(source->decisions.copied));
+    if (resumes)
+        json_build_set(members, "resumes", json_true());
+    return outbox_sender_announce(sender, source, members, error);
 }
 
 /* Dead items wait for an operator, so they take no room from the others. */
@@ -128,7 +131,8 @@ bool outbox_sender_run(struct outbox_sender *sender, struct outbox_source *sourc
     bool is_ok = take(sender, source, &round, error);
     for (size_t turn = 1; is_ok && round.taken > 0 && source->is_allowed; turn++) {
         bool goes_on = round.taken >= LEASE_ITEMS_MAX && turn < rounds;
-        is_ok = outbox_round_send(&round, sender->exchange, error) && send_announcement(sender, source, "", error) &&
+        is_ok = outbox_round_send(&round, sender->exchange, error) &&
+                send_announcement(sender, source, json_build_object(), error) &&
                 settle(sender, source->kind, &before, error) && (!goes_on || take(sender, source, &after, error)) &&
                 exchange_drain(sender->exchange, error);
         outbox_round_release(&before);

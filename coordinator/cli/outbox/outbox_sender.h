@@ -27,8 +27,8 @@ void outbox_sender_close(struct outbox_sender *sender);
 
 /* From here on, the exchange is set to the source's kind. */
 
-/* Learns whether the source is allowed. `members` are further fields, each after a comma. */
-bool outbox_sender_announce(struct outbox_sender *sender, struct outbox_source *source, const char *members,
+/* Learns whether the source is allowed. It takes `members`, an object with further fields. */
+bool outbox_sender_announce(struct outbox_sender *sender, struct outbox_source *source, json_t *members,
                             struct error *error) MUST_USE;
 /* The same for a forwarder, which also tells how the outbox stands. */
 bool outbox_sender_report(struct outbox_sender *sender, struct outbox_source *source, struct error *error) MUST_USE;

@@ -31,21 +31,16 @@ bool outbox_source_identify(struct outbox_source *source, struct app_db *db, str
            error_set(error, ERROR_RETRY, "no_outbox", "the outbox has no identity: run 'leasectl outbox install'");
 }
 
-static void append_text(struct buf *json, const char *name, const char *text) {
-    buf_appendf(json, ",\"%s\":", name);
-    buf_json_string(json, text, strlen(text));
-}
-
-void outbox_source_append(const struct outbox_source *source, struct buf *json) {
-    buf_appendf(json, "\"mark\":%lld", (long long)source->mark);
+void outbox_source_describe(const struct outbox_source *source, json_t *data) {
+    json_build_set(data, "mark", json_integer(source->mark));
     if (source->has_known)
-        buf_appendf(json, ",\"known\":%lld", (long long)source->known);
-    append_text(json, "place", source->place);
-    append_text(json, "origin", source->origin);
-    append_text(json, "server", source->server);
-    append_text(json, "name", source->name);
+        json_build_set(data, "known", json_integer(source->known));
+    json_build_set_text(data, "place", source->place);
+    json_build_set_text(data, "origin", source->origin);
+    json_build_set_text(data, "server", source->server);
+    json_build_set_text(data, "name", source->name);
     if (source->was[0] != '\0')
-        append_text(json, "was", source->was);
+        json_build_set_text(data, "was", source->was);
 }
 
 static void copy_text(const struct document *result, const char *path, char *text, size_t size) {

@@ -5,6 +5,7 @@
 
 #include "common/lease.h"
 #include "coordinator/cli/appdb/app_db.h"
+#include "coordinator/cli/json_build.h"
 #include "coordinator/cli/outbox/outbox_decisions.h"
 #include "coordinator/compose/document.h"
 
@@ -30,8 +31,8 @@ struct outbox_source {
 
 /* Reads the identity. With `has_known`, that advances the mark. */
 bool outbox_source_identify(struct outbox_source *source, struct app_db *db, struct error *error) MUST_USE;
-/* The fields of its announcement, without braces. */
-void outbox_source_append(const struct outbox_source *source, struct buf *json);
+/* Sets the fields of its announcement. */
+void outbox_source_describe(const struct outbox_source *source, json_t *data);
 void outbox_source_note(struct outbox_source *source, const struct document *result);
 
 #endif

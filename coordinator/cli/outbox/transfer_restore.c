@@ -124,7 +124,7 @@ static void count_transfer(struct transfer_restore *restore, const struct transf
 static bool write_records(struct transfer_restore *restore, struct transfer *transfers, size_t count,
                           struct error *error) {
     struct app_db *db = restore->action->sender.db;
-    struct buf rows = BUF_INIT;
+    json_t *rows = json_build_array();
     bool is_dry = restore->action->is_dry;
     bool is_ok = (is_dry || transfer_record_require_tables(db, error)) &&
                  (read_records(db, transfers, count, error) || (is_dry && strcmp(error->code, "42P01") == 0));
@@ -136,10 +136,10 @@ static bool write_records(struct transfer_restore *restore, struct transfer *tra
         if (!update_record(one))
             continue;
         count_transfer(restore, one);
-        is_ok = transfer_record_append_row(one->copy[NAME], &one->record, sends, &rows, error);
+        is_ok = transfer_record_append_row(one->copy[NAME], &one->record, sends, rows, error);
     }
-    is_ok = is_ok && (is_dry || transfer_record_write_rows(db, &rows, error));
-    buf_release(&rows);
+    is_ok = is_ok && (is_dry || transfer_record_write_rows(db, rows, error));
+    json_decref(rows);
     return is_ok;
 }
 
@@ -173,7 +173,7 @@ static bool can_be_booked(const struct transfer_restore *restore, const struct t
 }
 
 /* A listed item must end before it can be requested again. A period that the dump has not released enqueues its own. */
-static bool request_again(struct transfer_restore *restore, const struct transfer *transfer, struct buf *requests,
+static bool request_again(struct transfer_restore *restore, const struct transfer *transfer, json_t *requests,
                           struct error *error) {
     struct outbox_action *action = restore->action;
     const char *name = transfer->copy[NAME];
@@ -193,13 +193,13 @@ static bool restore_all(struct transfer_restore *restore, const struct db_result
             transfers[i].copy[column] = db_text(copies, i, column, NULL);
         transfers[i].payment = strtol(transfers[i].copy[PAYMENT], NULL, 10);
     }
-    struct buf requests = BUF_INIT;
+    json_t *requests = json_build_array();
     bool is_ok = write_records(restore, transfers, count, error);
     for (size_t i = 0; is_ok && !action->is_dry && i < count; i++)
         is_ok = write_notices(action->sender.db, &transfers[i], error) &&
-                request_again(restore, &transfers[i], &requests, error);
-    is_ok = is_ok && transfer_record_write_requests(action->sender.db, action->source.kind, &requests, error);
-    buf_release(&requests);
+                request_again(restore, &transfers[i], requests, error);
+    is_ok = is_ok && transfer_record_write_requests(action->sender.db, action->source.kind, requests, error);
+    json_decref(requests);
     for (size_t i = 0; i < count; i++)
         transfer_record_release(&transfers[i].record);
     free(transfers);

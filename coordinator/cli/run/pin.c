@@ -1,6 +1,7 @@
 /* See pin.h. */
 #include "coordinator/cli/run/pin.h"
 
+#include "coordinator/cli/json_build.h"
 #include "coordinator/cli/run/watchdog.h"
 
 #include <inttypes.h>
@@ -111,6 +112,7 @@ static bool open_pin(struct pin *pin, struct error *error) {
 static bool pin_type(struct pin *pin, const struct pins_type *type, struct error *error) {
     size_t size = strlen(type->type);
     struct buf ids = BUF_INIT;
+    json_t *list = json_build_array();
     bool is_whole = false;
     for (size_t i = 0; i < pin->plan.resource_count; i++) {
         const char *resource = pin->plan.resources[i];
@@ -118,10 +120,9 @@ static bool pin_type(struct pin *pin, const struct pins_type *type, struct error
             continue;
         const char *id = resource + size + 1;
         is_whole |= strcmp(id, "*") == 0;
-        buf_append_byte(&ids, ids.size == 0 ? '[' : ',');
-        buf_json_string(&ids, id, strlen(id));
+        json_build_add_text(list, id);
     }
-    buf_append_byte(&ids, ']');
+    json_build_finish(list, &ids);
     struct call call = {"pin_rows", {type->name, is_whole ? NULL : buf_text(&ids)}, .more_count = 2};
     bool is_pinned = expect(pin, &call, "pinned", error);
     buf_release(&ids);

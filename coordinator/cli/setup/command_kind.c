@@ -1,6 +1,7 @@
 /* leasectl kind: adds, lists and changes rows of lease.kind. Coordinators notice new rows by themselves. */
 #include "common/lease.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/json_build.h"
 #include "coordinator/cli/setup/kind_settings.h"
 #include "coordinator/cli/setup/kind_topic.h"
 #include "coordinator/cli/cli_query.h"
@@ -120,7 +121,7 @@ struct change {
 /* ---- the command line ---- */
 
 /* A rate for a minute also sets one for a second, so that a minute's items are not granted at once. */
-static bool append_rate(const char *text, struct buf *json, struct error *error) {
+static bool set_rate(const char *text, const char *column, json_t *values, struct error *error) {
     char *unit = NULL;
     long long count = strtoll(text, &unit, 10);
     bool is_per_minute = strcmp(unit, "/min") == 0;
@@ -130,33 +131,34 @@ static bool append_rate(const char *text, struct buf *json, struct error *error)
             error, ERROR_REJECT, "usage",
             "--rate must be a whole number from 0 to %d with its unit, such as 25/s or 15/min, not '%.40s'", INT32_MAX,
             text);
-    buf_appendf(json, "%lld,\"rate_per_minute\":%lld", is_per_minute ? (count + 59) / 60 : count,
-                is_per_minute ? count : 0);
+    json_build_set(values, column, json_integer(is_per_minute ? (count + 59) / 60 : count));
+    json_build_set(values, "rate_per_minute", json_integer(is_per_minute ? count : 0));
     return true;
 }
 
-static bool append_value(const struct arguments *arguments, const struct setting *setting, struct buf *json,
-                         struct error *error) {
+static bool set_value(const struct arguments *arguments, const struct setting *setting, json_t *values,
+                      struct error *error) {
     const char *text = arguments_text(arguments, setting->option);
     int64_t number = 0;
     if (setting->type == RATE)
-        return append_rate(text, json, error);
+        return set_rate(text, setting->column, values, error);
     if (setting->type == TEXT) {
-        buf_json_string(json, text, strlen(text));
+        json_build_set_text(values, setting->column, text);
     } else if (setting->type == FLAG) {
         if (text != NULL && strcmp(text, "true") != 0 && strcmp(text, "false") != 0)
             return error_set(error, ERROR_REJECT, "usage", "--%s must be true or false, not '%s'", setting->option,
                              text);
-        buf_append_text(json, text != NULL ? text : "true");
+        json_build_set(values, setting->column, json_boolean(text == NULL || strcmp(text, "true") == 0));
     } else if (setting->type == NUMBER || setting->type == CAP
                    ? !arguments_number(arguments, setting->option, setting->type == CAP ? 0 : 1, INT32_MAX, &number,
                                        error)
                    : !arguments_duration_ms(arguments, setting->option, &number, error)) {
         return false;
     } else if (setting->type == INTERVAL) {
-        buf_appendf(json, "\"%" PRId64 ".%03" PRId64 " seconds\"", number / 1000, number % 1000);
+        json_t *interval = json_sprintf("%" PRId64 ".%03" PRId64 " seconds", number / 1000, number % 1000);
+        json_build_set(values, setting->column, interval);
     } else {
-        buf_append_number(json, number);
+        json_build_set(values, setting->column, json_integer(number));
     }
     return true;
 }
@@ -166,17 +168,12 @@ const char *kind_settings_option(size_t index) {
 }
 
 bool kind_settings_append(const struct arguments *arguments, struct buf *json, struct error *error) {
-    size_t count = 0;
-    buf_append_byte(json, '{');
-    for (size_t i = 0; i < sizeof settings / sizeof *settings; i++) {
-        if (!arguments_has(arguments, settings[i].option))
-            continue;
-        buf_appendf(json, "%s\"%s\":", count++ > 0 ? "," : "", settings[i].column);
-        if (!append_value(arguments, &settings[i], json, error))
-            return false;
-    }
-    buf_append_byte(json, '}');
-    return true;
+    json_t *values = json_build_object();
+    bool is_ok = true;
+    for (size_t i = 0; is_ok && i < sizeof settings / sizeof *settings; i++)
+        is_ok = !arguments_has(arguments, settings[i].option) || set_value(arguments, &settings[i], values, error);
+    json_build_finish(values, json);
+    return is_ok;
 }
 
 bool kind_settings_check(const char *key, const char *value, struct error *error) {

@@ -2,6 +2,7 @@
 #include "coordinator/cli/guard/mysql/mysql_cascades.h"
 
 #include "coordinator/cli/guard/mysql/mysql_keys.h"
+#include "coordinator/cli/json_build.h"
 
 #include <string.h>
 
@@ -146,20 +147,19 @@ bool mysql_cascades_close(struct app_db *db, struct mysql_plan *plan, struct err
 void mysql_cascades_append_closed(const struct mysql_plan *plan, size_t no, struct buf *json) {
     const struct mysql_table *table = plan->nodes[no].table;
     struct buf text = BUF_INIT;
-    buf_append_byte(json, '[');
+    json_t *closed = json_build_array();
     for (size_t i = 0; i < table->foreign_key_count; i++) {
         const struct mysql_foreign_key *foreign_key = &table->foreign_keys[i];
         bool is_seen = mysql_plan_find_table(plan, &foreign_key->schema, &foreign_key->table) != NULL;
         if (!cascades(foreign_key) || (!is_seen && is_relevant(plan, no, foreign_key)))
             continue;
-        buf_append_text(json, text.size > 0 ? "," : "");
         buf_reset(&text);
         for (size_t part = 0; part < foreign_key->key.size; part++)
             buf_appendf(&text, "%s%s", part > 0 ? "," : "", foreign_key->key.parts[part]->name.text);
         buf_appendf(&text, "/%s/%s/%s", foreign_key->table.text, foreign_key->delete_rule.text,
                     foreign_key->update_rule.text);
-        buf_json_string(json, buf_text(&text), text.size);
+        json_build_add_text(closed, buf_text(&text));
     }
-    buf_append_byte(json, ']');
+    json_build_finish(closed, json);
     buf_release(&text);
 }

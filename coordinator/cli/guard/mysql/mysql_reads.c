@@ -4,6 +4,7 @@
 #include "coordinator/cli/guard/guard_sql.h"
 #include "coordinator/cli/guard/mysql/mysql_names.h"
 #include "coordinator/cli/guard/mysql/mysql_tokens.h"
+#include "coordinator/cli/json_build.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -44,28 +45,23 @@ bool mysql_read_has(const struct mysql_read *read, const char *column) {
     return false;
 }
 
-static void append_item(const struct mysql_table *table, const char *database, const char *column, struct buf *json) {
-    const char *const parts[] = {strcmp(table->schema.text, database) != 0 ? table->schema.text : NULL,
-                                 table->name.text, column};
-    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
-        buf_append_text(json, i > 0 ? "," : json->data[json->size - 1] == '[' ? "[" : ",[");
-        if (parts[i] != NULL)
-            buf_json_string(json, parts[i], strlen(parts[i]));
-        else
-            buf_append_text(json, "null");
-    }
-    buf_append_byte(json, ']');
+static void add_item(const struct mysql_table *table, const char *database, const char *column, json_t *items) {
+    json_t *item = json_build_array();
+    json_build_add_text(item, strcmp(table->schema.text, database) != 0 ? table->schema.text : NULL);
+    json_build_add_text(item, table->name.text);
+    json_build_add_text(item, column);
+    json_build_add(items, item);
 }
 
 void mysql_reads_append_json(const struct mysql_reads *reads, const char *database, struct buf *json) {
-    buf_append_byte(json, '[');
+    json_t *items = json_build_array();
     for (const struct mysql_read *read = reads->items; read < reads->items + reads->count; read++) {
-        append_item(&read->table, database, NULL, json);
+        add_item(&read->table, database, NULL, items);
         for (size_t i = 0; i < read->table.column_count; i++)
             if (read->is_read[i] && !read->table.columns[i].is_virtual)
-                append_item(&read->table, database, read->table.columns[i].name.text, json);
+                add_item(&read->table, database, read->table.columns[i].name.text, items);
     }
-    buf_append_byte(json, ']');
+    json_build_finish(items, json);
 }
 
 void mysql_reads_release(struct mysql_reads *reads) {

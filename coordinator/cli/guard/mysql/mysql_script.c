@@ -4,6 +4,7 @@
 #include "coordinator/cli/guard/mysql/mysql_cascades.h"
 #include "coordinator/cli/guard/mysql/mysql_keys.h"
 #include "coordinator/cli/guard/mysql/mysql_triggers.h"
+#include "coordinator/cli/json_build.h"
 
 #include <stdarg.h>
 #include <string.h>
@@ -228,32 +229,28 @@ static void append_protects(const struct mysql_plan *plan, size_t no, struct buf
     buf_append_byte(text, ')');
 }
 
-static void append_json_item(const struct mysql_name *name, struct buf *json) {
-    buf_append_text(json, json->size == 0 ? "[" : ",");
-    buf_json_string(json, name->text, strlen(name->text));
-}
-
 /* As two JSON arrays: the node's key, the keys of further nodes and the guarded columns; and the kinds of those keys.
  */
-static void list_columns(const struct mysql_plan *plan, size_t no, bool has_cascades, struct buf *names,
-                         struct buf *kinds) {
+static void list_columns(const struct mysql_plan *plan, size_t no, bool has_cascades, struct buf *names_text,
+                         struct buf *kinds_text) {
+    json_t *names = json_build_array(), *kinds = json_build_array();
     for (size_t other = no; other < plan->node_count; other++) {
         const struct mysql_node *node = &plan->nodes[other];
         const struct mysql_key *key = other == no ? &node->key : &node->parent_key;
         bool is_listed = other == no || (node->parent == no && (has_cascades || node->role != MYSQL_CASCADE));
         for (size_t i = 0; is_listed && i < key->size; i++) {
-            append_json_item(&key->parts[i]->name, names);
-            append_json_item(&key->parts[i]->kind, kinds);
+            json_build_add_text(names, key->parts[i]->name.text);
+            json_build_add_text(kinds, key->parts[i]->kind.text);
         }
     }
     const struct mysql_column *column = NULL;
     for (size_t i = 0; (column = mysql_plan_column(plan, no, i)) != NULL; i++)
-        append_json_item(&column->name, names);
+        json_build_add_text(names, column->name.text);
     const struct mysql_key *primary = &plan->nodes[no].table->primary_key;
     for (size_t i = 0; no > 0 && mysql_plan_column(plan, no, 0) != NULL && i < primary->size; i++)
-        append_json_item(&primary->parts[i]->name, names);
-    buf_append_byte(names, ']');
-    buf_append_byte(kinds, ']');
+        json_build_add_text(names, primary->parts[i]->name.text);
+    json_build_finish(names, names_text);
+    json_build_finish(kinds, kinds_text);
 }
 
 static void append_columns(const struct mysql_plan *plan, size_t no, struct buf *sql) {
