@@ -5,6 +5,8 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from typing import Any
 
+from confluent_kafka import KafkaException
+
 from . import _frameworks
 from . import _messages as messages
 from ._batch import Batch
@@ -130,6 +132,8 @@ class Deleter:
             if fault.finding == "store_unfit":
                 raise
             log.error("%s: %s", kind, fault)
+        except KafkaException as slow:  # A busy host's first lookup is slow. The worker explains an outage.
+            log.debug("%s: the store is tested once Kafka answers: %s", kind, slow)
         except Exception as error:
             log.warning("%s: the store is tested later, because of this error: %s", kind, error)
 

@@ -14,6 +14,7 @@ import leasehold.internal.files.Erasure;
 import leasehold.internal.files.Report;
 import leasehold.internal.files.Restore;
 import leasehold.internal.link.Link;
+import org.apache.kafka.common.errors.TimeoutException;
 
 /**
  * A handler of batches that checks each key of an {@link Outbox} again before it deletes its object. A key in use is
@@ -137,6 +138,8 @@ public final class Deleter implements Handler<Batch, Exception> {
         Link.daemon("leasehold-store-test", () -> {
             try {
                 testStore(client, kind);
+            } catch (TimeoutException slow) { // A busy host's first lookup is slow. The worker explains an outage.
+                Link.LOG.debug("{}: the store is tested once Kafka answers", kind, slow);
             } catch (Exception error) {
                 Link.LOG.warn("{}: the store is tested later, because of this error: {}", kind, error.toString());
             }
