@@ -131,21 +131,24 @@ class EarningsSearch:
         self.dump, self.months_in_dump = self.shop.app.dump(), len(self.months)
 
     def restore(self):
-        """It follows the checklist of release 0.9.0. Since the backup, no sale was changed and nothing was redone."""
-        self.shop.operate("pause", "transfers").check(YES)
+        """It does what `leasectl recover` prints. Since the backup, no sale was changed and nothing was redone."""
         self.shop.restore(self.dump)
+        self.shop.recover()
+        self.shop.start_forwarder()
         lost_months = self.months[self.months_in_dump :]
         self._repeat_corrections(lost_months)
         for month in lost_months:
             self._store_sales(month)
-            self._start_over(month)
+        self.shop.recover()
+        self.uncomputed.update(lost_months)
         assert self.shop.call_jobs() is None
         self._note_computed()
         self.approve()
-        self.shop.operate("resume", "transfers").check(YES)
         assert self.shop.fire_timer() is None
         self.paymaster.reconcile(self.months)
         self.timer()
+        said = self.shop.recover()
+        assert "done: " in said, said
 
     # ---- the paymaster ----
 
