@@ -156,7 +156,8 @@ bool step_run_script(struct plan *plan, struct step *step, const struct buf *scr
     bool is_ok = postgresql == NULL ||
                  (db_begin(postgresql, &error) && db_execute(postgresql, "SET LOCAL search_path TO DEFAULT", &error));
     for (size_t at = 0; is_ok && at < script->size; at += strlen(script->data + at) + 1)
-        is_ok = app_db_query(plan->db, script->data + at, NULL, 0, NULL, &error);
+        is_ok = postgresql != NULL ? db_execute(postgresql, script->data + at, &error)
+                                   : app_db_query(plan->db, script->data + at, NULL, 0, NULL, &error);
     is_ok = is_ok && (postgresql == NULL || db_commit(postgresql, &error) == COMMIT_DONE);
     if (postgresql != NULL)
         (void)db_rollback(postgresql, &later);

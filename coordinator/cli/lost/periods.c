@@ -5,6 +5,7 @@
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/setup_query.h"
 #include "coordinator/cli/cli_query.h"
+#include "coordinator/cli/json_build.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -102,7 +103,7 @@ bool periods_withdraw_lost(struct db *coordinator, struct app_db *db, const char
     struct period_records records = {0};
     struct db_result *rows = NULL;
     struct buf kinds = BUF_INIT;
-    buf_appendf(&kinds, "[\"%s\"]", kind);
+    json_build_finish(json_pack("[s]", kind), &kinds);
     bool is_ok = period_records_read(db, NULL, &records, error) &&
                  periods_compare(coordinator, &records, buf_text(&kinds), NULL, &rows, error);
     for (size_t i = 0; is_ok && i < db_rows(rows); i++) {

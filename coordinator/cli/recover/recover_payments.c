@@ -1,5 +1,6 @@
 /* The last stage of `leasectl recover`: the periods and transfers that follow from a repair. */
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/json_build.h"
 #include "coordinator/cli/lost/periods.h"
 #include "coordinator/cli/recover/recover.h"
 #include "coordinator/cli/recover/unbooked.h"
@@ -10,11 +11,11 @@
 static bool compare(struct recover *recover, const char *run, struct db_result **ret_rows) {
     struct period_records records = {0};
     struct buf kinds = BUF_INIT;
-    buf_append_byte(&kinds, '[');
+    json_t *names = json_build_array();
     for (size_t i = 0; i < recover->file.count; i++)
         if (recover->file.sections[i].type == SETUP_TRANSFERS)
-            buf_appendf(&kinds, "%s\"%s\"", kinds.size > 1 ? "," : "", recover->file.sections[i].name);
-    buf_append_byte(&kinds, ']');
+            json_build_add_text(names, recover->file.sections[i].name);
+    json_build_finish(names, &kinds);
     bool is_ok = period_records_read(recover->db, run, &records, &recover->error) &&
                  periods_compare(recover->coordinator, &records, buf_text(&kinds), run, ret_rows, &recover->error);
     buf_release(&kinds);

@@ -31,6 +31,16 @@ def test_guard_on_postgresql__is_removed_whole(request, folder, place, commit, i
         assert schema_of(application) == at_first
 
 
+@pytest.mark.parametrize("commit", release.since("0.4.0"))
+def test_guard_on_postgresql__is_upgraded_by_apply(request, folder, place, commit):
+    with application_on("postgresql", request, folder) as application:
+        old = Leasectl(f"{release.build(commit)}/coordinator/cli/leasectl")
+        words = "guard", "add", "contract", "--type", "contract", "--columns", "rate", "--child", "share"
+        old(*words, "--app-database", application.owner.url).check(YES)
+        application.apply(place).check(YES)
+        application.apply(place, "--check").check(YES)
+
+
 @pytest.mark.parametrize("server", ["postgresql", "mariadb"])
 @pytest.mark.parametrize("commit", release.since("0.7.0"))
 def test_set_up__is_removed_with_its_grants(request, folder, place, commit, server):
