@@ -82,7 +82,8 @@ void controls_draw_kinds(const struct report_rows *rows, struct buf *page) {
                 append_cell(page, &report->columns[i], values[kind], values[i]);
         buf_append_text(page, "<td data-name=\"ACTION\" class=\"number\"><span class=\"actions\">");
         append_pause_link(page, values[kind]);
-        controls_append_button(page, values[paused] ? "resume" : "pause", values[paused] ? "Resume" : "Pause", values[kind]);
+        controls_append_button(page, values[paused] ? "resume" : "pause", values[paused] ? "Resume" : "Pause",
+                               values[kind]);
         buf_append_text(page, "</span></td></tr>");
     }
     buf_append_text(page, "</tbody></table>");

@@ -95,8 +95,8 @@ static void append_legend(const struct report_rows *periods, struct buf *page) {
     buf_append_text(page, "<ul class=\"legend\">");
     for (size_t i = 0; i < PERIOD_STATES; i++)
         if (counts[i] > 0)
-            buf_appendf(page, "<li><i class=\"is-%s\">%s</i> %zu %s</li>", period_states[i].name, period_states[i].mark, counts[i],
-                        period_states[i].name);
+            buf_appendf(page, "<li><i class=\"is-%s\">%s</i> %zu %s</li>", period_states[i].name, period_states[i].mark,
+                        counts[i], period_states[i].name);
     if (redone > 0)
         buf_appendf(page, "<li><i class=\"is-finished\">•</i> %zu started over</li>", redone);
     buf_append_text(page, "</ul>");

@@ -143,7 +143,8 @@ public final class HistoryHost extends HikariDataSource {
     /** A commit has no faults here, because the thread may already have counted those of another transfer. */
     private HistoryHost withFaultsOf(Transfer transfer) {
         List<String> own = faults.getOrDefault(transfer.payee() + "/" + transfer.currency(), List.of());
-        attempt.set(new Attempt(own.stream().filter(fault -> !fault.matches(".*-[0-9]")).toList(), new AtomicInteger()));
+        List<String> kept = own.stream().filter(fault -> !fault.matches(".*-[0-9]")).toList();
+        attempt.set(new Attempt(kept, new AtomicInteger()));
         return this;
     }
 

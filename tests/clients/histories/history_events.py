@@ -1,7 +1,7 @@
 """The events that a history consists of, and the months that the search generates from them.
 
 A month is a list of steps. At each `events` step, every payee has its own events. All other steps concern every payee.
-The bank gets transfers only in the steps `work`, `outage` and `kill`, and a transfer that is put off waits for the next.
+The bank gets transfers only in the steps `work`, `outage` and `kill`. A transfer that is put off waits for the next.
 """
 
 import dataclasses

@@ -242,7 +242,9 @@ class Search:
         """After an adoption, the coordinator learns of a hold only when its row is next forwarded."""
         if not self.is_released:
             return set()
-        return {key for (key,) in self.deployment.app.query("SELECT payee FROM leasehold_transfer WHERE state = 'held'")}
+        return {
+            key for (key,) in self.deployment.app.query("SELECT payee FROM leasehold_transfer WHERE state = 'held'")
+        }
 
     def _read_held(self):
         return {key for key, state in self.operator.read_states().items() if state == "held"}
@@ -407,7 +409,9 @@ class Search:
     def _check_dismissals(self):
         for key, problem in self.operator.listed.items():
             is_back = problem["problem"] == self.accounts[key].dismissed_problem and not self.deployment.is_released
-            self.accounts[key].check(not is_back, "Stopped stays stopped", f"the dismissed {problem['problem']} is back")
+            self.accounts[key].check(
+                not is_back, "Stopped stays stopped", f"the dismissed {problem['problem']} is back"
+            )
 
     def end(self):
         """All holds and faults end, and the bank repeats its notices. At last, the operator takes each stop back."""

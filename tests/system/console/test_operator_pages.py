@@ -134,7 +134,11 @@ def open_transfer(browser, console, name):
 def test_every_link_and_dialog__works(browser, console):
     browser.look()
     paths, _ = walk(browser, console)
-    assert {"/leases?kind=delivery&condition=resting", "/pauses?kind=delivery", "/job?kind=settlement&job=bonus"} <= paths
+    assert {
+        "/leases?kind=delivery&condition=resting",
+        "/pauses?kind=delivery",
+        "/job?kind=settlement&job=bonus",
+    } <= paths
     assert any(path.startswith("/transfers?") for path in paths)
 
 
