@@ -50,10 +50,10 @@ def test_stop_of_a_held_transfer__keeps_the_outbox_from_requesting_it(lane, verb
     assert forward(lane) == "requested"
 
 
-@pytest.mark.parametrize("state", ["refused", "returned"])
+@pytest.mark.parametrize(("state", "amount"), [("refused", "70"), ("refused", "-5"), ("returned", "70")])
 @pytest.mark.parametrize("change", [{}, {"amount": "80"}, {"payment": 3}], ids=str)
-def test_dismissed_transfer__is_listed_again_only_if_it_has_changed(lane, state, change):
-    record = {"state": state, "amount": "70", "payment": 2}
+def test_dismissed_transfer__is_listed_again_only_if_it_has_changed(lane, state, amount, change):
+    record = {"state": state, "amount": amount, "payment": 2}
     forward(lane)
     attempt(lane, "fail", record, code=state)
     assert (operate(lane, "dismiss"), forward(lane)) == ("dismissed", "requested")

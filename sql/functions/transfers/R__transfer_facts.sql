@@ -124,7 +124,7 @@ LANGUAGE plpgsql AS $$
 DECLARE
   t lease.transfer_payment := lease.read_transfer(l);
 BEGIN
-  IF t.state IN ('new', 'unsent', 'held', 'denied') OR t.state = 'refused' AND t.amount LIKE '-%'
+  IF t.state IN ('new', 'unsent', 'held', 'denied') OR t.state = 'refused' AND t.amount LIKE '-%' AND NOT t.is_stopped
      OR t.state IN ('refused', 'returned') AND t.retried_after IS NOT NULL THEN
     t.amount := lease.amount_begun(t, l);
     t.state := 'begun';
