@@ -22,7 +22,7 @@ jobs:
       suite: default
       minutes: 60
 
-  # The tests of the area `compose` build substitutes for the official images. This job runs the real ones.
+  # The tests of Compose build substitutes for the official images. This job runs the real ones.
   compose:
     runs-on: ubuntu-24.04
     timeout-minutes: 30

@@ -12,7 +12,8 @@
  *   choices   the remedy, of lease.choice
  *   code      optional: the finding, if the problem has several causes
  *
- * It may read run_problem and old_case of queries/stuck.sql. Then run `LEASE_TEST_WRITE=1 ./dev test docs`. */
+ * It may read run_problem and old_case of queries/stuck.sql. Then run
+ * `LEASE_TEST_WRITE=1 ./dev test tests/checks/docs`. */
 #ifndef LEASE_REPORT_PROBLEMS_H
 #define LEASE_REPORT_PROBLEMS_H
 

@@ -8,5 +8,5 @@ from release import ROOT
 PARTS = ("throughput", "latency", "size", "covered", "hot", "line", "bulk")
 
 
-def test_small_run__succeeds():
+def test_small_run__succeeds(postgres, kafka):
     print(run([sys.executable, ROOT / "tests/bench/bench.py", "--smoke", "--only", *PARTS]))

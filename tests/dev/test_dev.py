@@ -162,12 +162,11 @@ def test_without_dpkg__the_tools_themselves_are_looked_for(tmp_path):
 @pytest.mark.parametrize("ci, code", [("", 0), ("true", 1)])
 def test_a_test_that_lacks_conda__is_skipped_by_name_except_in_ci(tmp_path, ci, code):
     (tmp_path / "test_new.py").write_text("import conda\ndef test_it(): conda.environment('a', 'a', alternative='do without')\n")
-    settings = {"PATH": str(tmp_path), "CI": ci, "LEASE_CACHE": str(tmp_path), "LEASE_TEST_SKIPS": str(tmp_path / "skips"),
+    settings = {"PATH": str(tmp_path), "CI": ci, "LEASE_CACHE": str(tmp_path),
                 "PYTHONPATH": f"{ROOT}/tools/local:{ROOT}/tests/support", "PYTHONDONTWRITEBYTECODE": "1"}
-    (tmp_path / "skips").touch()
     done = subprocess.run([sys.executable, "-m", "pytest", "-p", "skips"], cwd=tmp_path, env=settings, capture_output=True, text=True, timeout=60)
     assert done.returncode == code, done.stdout
-    assert ("test_new.py::test_it: cannot install a from conda-forge" in (tmp_path / "skips").read_text()) == (not ci)
+    assert ("test_new.py::test_it: cannot install a from conda-forge" in done.stdout) == (not ci)
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root installs packages")
@@ -225,25 +224,6 @@ def test_package__leaves_none_of_an_older_version(tmp_path):
 def test_wrong_use__is_told_with_code_64(tmp_path, words, told):
     said = run_dev(tmp_path, *words)
     assert said.returncode == 64 and told in said.stderr
-
-
-def test_seed__is_fixed_for_the_default_suite_and_new_for_the_others(tmp_path, monkeypatch):
-    monkeypatch.delenv("LEASE_TEST_SEED", raising=False)
-    shutil.copy(ROOT / "dev", tmp_path)
-    scripts = {"tools/local/system.py": "import os; print(os.environ['LEASE_TEST_SEED'])", "tests/support/release.py": "",
-               "tests/checks/lint/lint.py": ""}
-    for name, text in scripts.items():
-        (tmp_path / name).parent.mkdir(parents=True)
-        (tmp_path / name).write_text(text)
-
-    def seeds(*words):
-        return run_dev(tmp_path, "test", *words, program=tmp_path / "dev", dpkg_query="printf installed", cmake="true").stdout.split()
-
-    assert seeds() == ["1"]
-    *searching, planted = seeds("matrix", "matrix", "matrix", "planted")
-    assert len(set(searching)) > 1 and planted == "1"
-    monkeypatch.setenv("LEASE_TEST_SEED", "8")
-    assert seeds() == ["8"] and seeds("matrix", "--seed", "9") == ["9"]
 
 
 def test_valgrind__wraps_leasectl_in_each_of_its_drivers(bare_place, monkeypatch):

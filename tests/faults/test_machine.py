@@ -123,7 +123,7 @@ class Allocations:
     failed = property(lambda self: struct.unpack_from("=q", self.map, 24)[0])
 
 
-@pytest.mark.usefixtures("alone_before_libc")
+@pytest.mark.no_sanitizer
 def test_an_allocation_that_fails_ends_the_process_with_a_word_or_nothing(place, talk, build):
     """For each of them: the command is answered, at once or by the next coordinator."""
     path = f"{place.folder}/allocations"
@@ -176,7 +176,7 @@ def test_an_allocation_that_fails_ends_the_process_with_a_word_or_nothing(place,
 
 # ---- I/O ----
 
-@pytest.mark.usefixtures("alone_before_libc")
+@pytest.mark.no_sanitizer
 def test_sends_and_receives_fail_at_random(place, talk):
     enable = "\n".join(f"enable_random name={point},probability=0.002,failinfo={getattr(errno, error)}" for point, error in NET_ERRORS.items())
     with running(place, wait=False, **failing_calls(enable)) as coordinator:

@@ -1,19 +1,15 @@
 """A database per test, copied from a template that is made once."""
-import os
-
 import pytest
 
 import rules
+import shared_servers
 import templates
 from harness import Database, GivenPostgres
 
 
 @pytest.fixture(scope="session", name="server")
 def fixture_server():
-    conninfo = os.environ.get("LEASE_TEST_DATABASE")
-    if not conninfo:
-        pytest.exit("LEASE_TEST_DATABASE is not set: which server? (./dev test sql sets it)", 64)
-    server = GivenPostgres(conninfo)
+    server = GivenPostgres(shared_servers.address_of("database"))
     server.query = Database(server, None).query      # every test asks the server something, and logging in costs more than the answer
     yield server
     server.drop_logins()

@@ -1,4 +1,4 @@
-"""Fixtures of tests on real parts: the system that `dev` started, and a place of its own for each test. tests/conftest.py
+"""Fixtures of tests on real parts: the shared servers, and a place of its own for each test. tests/conftest.py
 imports everything here."""
 import ctypes
 import os
@@ -11,6 +11,7 @@ import pytest
 
 import harness
 import sanitizers
+import shared_servers
 from leasectl import small_topics
 
 PR_SET_PDEATHSIG = 1
@@ -20,15 +21,9 @@ LOG_LINES = 60
 ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
 
 
-def _given(name):
-    value = os.environ.get(name)
-    assert value, f"{name} is not set: run this through ./dev test, or tools/local/system.py run -- ..."
-    return value
-
-
 def given_postgres():
     """Closing a place drops every login that its server object has made, so places that overlap need one each."""
-    return harness.GivenPostgres(_given("LEASE_TEST_DATABASE"))
+    return harness.GivenPostgres(shared_servers.address_of("database"))
 
 
 @pytest.fixture(scope="module")
@@ -38,19 +33,18 @@ def postgres():
 
 @pytest.fixture(scope="session")
 def kafka():
-    return harness.GivenKafka(_given("LEASE_TEST_BROKERS"))
+    return harness.GivenKafka(shared_servers.address_of("broker"))
 
 
 @pytest.fixture(scope="session")
 def build():
-    return _given("LEASE_TEST_BIN")
+    return os.environ["LEASE_TEST_BIN"]
 
 
-@pytest.fixture
-def alone_before_libc(build):
-    """For tests that put a library before all others of a program."""
-    if sanitizers.are_in(build):
-        pytest.skip("a sanitizer stands before the C library, too, and hangs or ends with another there")
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item):
+    if item.get_closest_marker("no_sanitizer") and sanitizers.are_in(os.environ["LEASE_TEST_BIN"]):
+        pytest.skip("it preloads a library or links a program of its own, which does not work beside a sanitizer")
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -1,4 +1,4 @@
-"""With LEASE_TEST_SPREAD set, runs each behavior on one server and framework. The files take turns with them.
+"""With --spread, runs each behavior on one server and framework. The files take turns with them.
 
 A behavior is a test with its other parameters, so each client still runs it. If it skips itself there, the next
 combination is tried. A test with pytest.mark.repeats is skipped, because another has its behavior on another server.

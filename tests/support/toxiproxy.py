@@ -23,7 +23,6 @@ PINNED = ("go.mod", "go.sum")
 PACKAGE = "github.com/Shopify/toxiproxy/v2/cmd/server"
 # As pinned, by the Go that is there, whatever its owner has set up.
 GO = {"GOTOOLCHAIN": "local", "GOFLAGS": "-mod=readonly", "GOWORK": "off", "CGO_ENABLED": "0"}
-MISSING = "toxiproxy is not built yet, and there is no Go to build it with (Debian's package golang-go)"
 
 
 def _path():
@@ -32,10 +31,6 @@ def _path():
         with open(os.path.join(HERE, name), "rb") as file:
             sums.update(file.read())
     return os.path.join(cache_folder(), f"toxiproxy-{sums.hexdigest()[:12]}")
-
-
-def can_be_had():
-    return os.access(_path(), os.X_OK) or shutil.which("go") is not None
 
 
 def program(tell=lambda text: None):

@@ -35,6 +35,7 @@ PR_SET_CHILD_SUBREAPER = 36
 FOLDER_PREFIX = "leasehold-"
 MEMORY, MEMORY_NEEDED = "/dev/shm", 8 << 30      # a folder in memory, and how much must be free there
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+PYTHON_SETTINGS = {"PYTHONDONTWRITEBYTECODE": "1", "PYTHONPATH": f"{ROOT}/tools/local:{ROOT}/tests/support"}
 
 
 def tell(text):
@@ -150,9 +151,8 @@ class System:
             if part:
                 part.stop()
 
-    def environment(self, build):
-        environment = {"LEASE_TEST_BIN": os.path.abspath(build), "PYTHONDONTWRITEBYTECODE": "1",
-                       "PYTHONPATH": f"{ROOT}/tools/local:{ROOT}/tests/support"}
+    def addresses(self):
+        environment = {}
         if self.postgres:
             environment["LEASE_TEST_DATABASE"] = self.postgres.conninfo()
         if self.kafka:
@@ -184,21 +184,27 @@ def run_command(command, environment):
                 process.wait()
 
 
-def run_on_system(options):
+@contextlib.contextmanager
+def system_for_tests(parts, broker=None, database=None, quick=True, bench=False):
     # The tests connect thousands of times, and SCRAM's key stretching would take a twentieth of their processor time.
     # A server that a test starts for itself still uses SCRAM.
-    authentication = SCRAM if options.bench else "md5"
-    quick = not options.bench and not options.long
-    with temporary_folder(in_memory=not options.bench) as folder:
-        with System(folder, options.broker, options.database, quick, options.parts, authentication) as system:
+    authentication = SCRAM if bench else "md5"
+    with temporary_folder(in_memory=not bench) as folder:
+        with System(folder, broker, database, quick, parts, authentication) as system:
             try:
-                code = run_command(options.command, system.environment(options.build))
+                yield system
             finally:
                 if system.postgres and not system.postgres.is_throwaway:
                     templates.drop_all(system.postgres)
-            if code != 0:
-                system.keep_logs()
-            return code
+
+
+def run_on_system(options):
+    quick = not options.bench and not options.long
+    with system_for_tests(options.parts, options.broker, options.database, quick, options.bench) as system:
+        code = run_command(options.command, {"LEASE_TEST_BIN": os.path.abspath(options.build), **PYTHON_SETTINGS, **system.addresses()})
+        if code != 0:
+            system.keep_logs()
+        return code
 
 
 def given_database(postgres):

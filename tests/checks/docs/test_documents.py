@@ -34,14 +34,14 @@ def facts_in(path):
 
 
 def test_every_fact_that_a_test_names_is_explained():
-    explained = {int(number) for number in find_some(r"^\| F([0-9]+) \|", text_of("tests", "README.md"))}
+    explained = {int(number) for number in find_some(r"^\| F([0-9]+) \|", text_of("tests", "facts.md"))}
     named = {number: path.name for path in sources("tests") if path != pathlib.Path(__file__).resolve() for number in facts_in(path)}
     assert len(named) > 10
     assert {number: name for number, name in named.items() if number not in explained} == {}
 
 
 def test_every_fact_that_is_explained_is_named_by_the_tests_it_lists():
-    for number, files in find_some(r"^\| F([0-9]+) \|(.*)$", text_of("tests", "README.md")):
+    for number, files in find_some(r"^\| F([0-9]+) \|(.*)$", text_of("tests", "facts.md")):
         for file in find_some(r"`([^` ]+\.(?:py|c))[`:]", files):
             assert int(number) in facts_in(ROOT / "tests" / file), f"{file} does not name F{number}"
 

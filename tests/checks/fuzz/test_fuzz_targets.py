@@ -18,6 +18,7 @@ def test_corpus__crashes_nothing(build, target):
 
 @pytest.mark.long
 @pytest.mark.early
+@pytest.mark.needs("fuzzers")
 def test_search__finds_no_crash():
     """It lasts LEASE_TEST_FUZZ_SECONDS, and uses what the other tests leave of the processors."""
     options = ["--build", HERE.parents[2] / "build-fuzz", "--short", "--fresh", "--idle"]

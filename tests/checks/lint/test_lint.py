@@ -3,7 +3,11 @@
 import subprocess
 import sys
 
+import pytest
+
 import lint
+
+pytestmark = pytest.mark.needs("linters")
 
 # File name: (content, what the linters must report).
 FAULTY = {

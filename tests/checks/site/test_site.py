@@ -8,6 +8,8 @@ from browser import NARROW, Browser
 from pages import ROOT
 from waiting import eventually
 
+pytestmark = pytest.mark.needs("browser")
+
 BUILDER = runpy.run_path(ROOT / "tools/site/build.py")
 
 

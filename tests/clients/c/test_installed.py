@@ -6,9 +6,10 @@ import subprocess
 
 import pytest
 
-import sanitizers
 from pages import snippets
 from stranger import SAYS, settle
+
+pytestmark = pytest.mark.no_sanitizer
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 
@@ -23,8 +24,6 @@ def run(*words, **options):
 @pytest.fixture(scope="module")
 def installed(build, tmp_path_factory):
     """A prefix with what `cmake --install` of worker/ puts there, and a program that uses it."""
-    if sanitizers.are_in(build):
-        pytest.skip("a stranger's program has no sanitizers")
     prefix = tmp_path_factory.mktemp("prefix")
     run("cmake", "--install", pathlib.Path(build) / "worker", "--prefix", prefix)
     settle(prefix)

@@ -25,7 +25,7 @@ from processes import free_port
 from test_approval_access import SOURCES, write_manuals_login
 from waiting import eventually
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.needs("browser")]
 
 WHO = ("--actor", "otto", "--reason", "a test")
 STATES = tomllib.loads((ROOT / "clients/approval/page.toml").read_text())["states"]

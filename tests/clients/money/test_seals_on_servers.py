@@ -13,7 +13,7 @@ from shops import shop_on
 
 sys.path.append(f"{ROOT}/clients/python/tests")
 payroll_on, seals = importlib.import_module("payroll").payroll_on, importlib.import_module("test_seals")
-redos, books = importlib.import_module("test_redos"), importlib.import_module("test_books")
+redos, books = importlib.import_module("test_redos"), importlib.import_module("test_books_rules")
 LACKS = {"postgresql": "lenient float", "mariadb": "filter", "mysql": "lenient filter"}
 IGNORING_CASE = "CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level1', deterministic = false)"
 # The results of the rows in which MariaDB differs most from the embedded databases of the clients' own suites: floats,

@@ -19,7 +19,7 @@ from engine import Engine, missing
 from processes import run
 from waiting import eventually
 
-pytestmark = [pytest.mark.long, pytest.mark.alone]
+pytestmark = [pytest.mark.long, pytest.mark.alone, pytest.mark.needs("docker")]
 
 COORDINATORS = ("coordinator-1", "coordinator-2")
 SERVICES = ("postgres", "kafka", "init") + COORDINATORS

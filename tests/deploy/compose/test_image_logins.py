@@ -16,7 +16,7 @@ from identity_provider import AUDIENCE, IdentityProvider
 from kafka import jars
 from system import temporary_folder
 
-pytestmark = [pytest.mark.long, pytest.mark.alone]
+pytestmark = [pytest.mark.long, pytest.mark.alone, pytest.mark.needs("docker")]
 
 CLIENT, SECRET = "coordinator", secrets.token_hex(16)
 SECURITY = "org.apache.kafka.common.security"

@@ -13,7 +13,7 @@ from test_compose import UP_LIMIT, check_nothing_is_left, project, tell  # noqa:
 from test_system import page, sql
 from waiting import eventually
 
-pytestmark = [pytest.mark.long, pytest.mark.alone]
+pytestmark = [pytest.mark.long, pytest.mark.alone, pytest.mark.needs("docker")]
 
 PROFILES = ("workers", "outbox")
 

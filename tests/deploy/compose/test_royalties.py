@@ -13,7 +13,7 @@ from engine import Engine
 from test_compose import check_nothing_is_left, project, tell  # noqa: F401
 from waiting import eventually
 
-pytestmark = [pytest.mark.long, pytest.mark.alone]
+pytestmark = [pytest.mark.long, pytest.mark.alone, pytest.mark.needs("docker")]
 
 PROFILES = ("royalties",)
 EDIT = "/contracts/track/1?rate=60"

@@ -15,7 +15,7 @@ import stack as stacks
 from engine import Engine, missing
 from waiting import eventually
 
-pytestmark = [pytest.mark.long, pytest.mark.alone]
+pytestmark = [pytest.mark.long, pytest.mark.alone, pytest.mark.needs("docker")]
 
 PROFILES = ("workers", "examples", "metrics")
 PREVIOUS, OLDER_IMAGE, NEWER_IMAGE = "0.0.9", "leasehold:previous", "leasehold:next"

@@ -13,7 +13,7 @@ import kafka
 from debian import PACKAGES, ROOT
 from processes import run
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.needs("packages")]
 
 # What each package is there for, and what it needs to do that.
 EXPECTED = {

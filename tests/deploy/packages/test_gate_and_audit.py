@@ -7,7 +7,7 @@ import pytest
 from pages import ROOT, snippets
 from processes import run
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.needs("packages")]
 
 
 @pytest.fixture

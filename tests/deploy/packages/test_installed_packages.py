@@ -16,7 +16,7 @@ from debian import System, on_this_machine
 from processes import Child
 from waiting import eventually
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.needs("packages")]
 
 CONFIGURATION = "/etc/leasehold/coordinator.conf"
 CTL = ("leasectl", "--config", CONFIGURATION)

@@ -5,7 +5,7 @@ import pytest
 
 from debian import ROOT
 
-pytestmark = [pytest.mark.long, pytest.mark.alone]
+pytestmark = [pytest.mark.long, pytest.mark.alone, pytest.mark.needs("packages")]
 
 
 def test_packages_are_the_same_from_another_folder():

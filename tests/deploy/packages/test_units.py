@@ -16,7 +16,7 @@ from processes import Child, descendants, run
 from test_installed_packages import CTL, configure
 from waiting import eventually
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.needs("packages")]
 
 WORKER = "lease-worker@cleanup"
 WORKER_CONFIGURATION = "/etc/leasehold/worker-cleanup.conf"

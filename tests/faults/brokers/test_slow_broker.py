@@ -20,7 +20,7 @@ NARROW = {"rate": 60}                        # KB/s
 LIMIT_S = 120
 TOPIC = "settlement.events"
 
-pytestmark = [pytest.mark.long, pytest.mark.skipif(not toxiproxy.can_be_had(), reason=toxiproxy.MISSING)]
+pytestmark = [pytest.mark.long, pytest.mark.needs("toxiproxy")]
 
 
 def seconds(act):

@@ -1,4 +1,4 @@
-"""The Java client's tests without a server notice a changed decision. See tests/README.md.
+"""The Java client's tests without a server notice a changed decision. See ../README.md.
 
 PIT lists the mutants, and MutantRunner.java tries them.
 """

@@ -1,4 +1,4 @@
-"""The Python client's tests without a server notice a changed decision or a removed refusal. See tests/README.md."""
+"""The Python client's tests without a server notice a changed decision or a removed refusal. See ../README.md."""
 
 import hashlib
 import json

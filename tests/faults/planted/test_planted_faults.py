@@ -30,7 +30,7 @@ def test_each_fault__applies_and_names_a_test():
     for fault in faults():
         done = call("git", "apply", "--check", fault.path, cwd=ROOT)
         assert done.returncode == 0, (
-            f"make {fault.path.name} fit the code again, as tests/README.md says: {done.stdout}"
+            f"make {fault.path.name} fit the code again, as tests/faults/README.md says: {done.stdout}"
         )
         file, _, test = fault.test.partition("::")
         assert test.partition("[")[0] in (ROOT / file).read_text(encoding="utf-8"), fault.name

@@ -10,7 +10,7 @@ from browser import NARROW, WIDE, Browser
 from console import TOKEN, Listener
 from waiting import eventually, pause
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.needs("browser")]
 
 PAGES = {"now": "/", "leases": "/leases?kind=settlement", "lease": "/lease?kind=settlement&lease=2026-06", "stuck": "/stuck", "waiting": "/waiting",
          "jobs": "/jobs", "workers": "/workers", "dead": "/leases?state=dead", "dead-letters": "/dead-letters", "live": "/live"}

@@ -22,7 +22,7 @@ from stage import Stage
 from test_console_browser import CONTRAST, LOOKS
 from waiting import eventually
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.needs("browser")]
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 JOB = "/job?kind=settlement&job=royalties"

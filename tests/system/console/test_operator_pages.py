@@ -19,7 +19,7 @@ from stage import Stage
 from test_console_browser import CONTRAST, act, confirm_action
 from waiting import eventually
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.needs("browser")]
 
 WHO = {"actor": "bo", "reason": "fraud"}
 JOB = "/job?kind=settlement&job=send"

@@ -19,7 +19,7 @@ from stage import Stage
 from test_console_browser import CONTRAST, LOOKS
 from waiting import eventually
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.needs("browser")]
 
 FAILING = 200
 HOSTILE = "<img src=x>&\"정산 '$(id)"

@@ -252,7 +252,7 @@ def test_lease_worker__the_file_of_a_dead_item_is_removed_under_a_new_name(live,
     assert files.on_disk() == {"a2/f-a2.v0": 1000} and files.used("a1") == 0
 
 
-@pytest.mark.usefixtures("alone_before_libc")
+@pytest.mark.no_sanitizer
 def test_lease_worker__what_the_disk_never_takes_is_dead_in_the_end(live, files, new_worker):
     """Given back, it would come again for ever, and keep a thread from others for all of its patience each time."""
     live.database.query("UPDATE lease.kind SET attempts_max = 2, backoff_base_ms = 50, backoff_max_ms = 500 WHERE kind = 'cleanup'")
