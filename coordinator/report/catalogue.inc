@@ -20,7 +20,7 @@ const struct problem_type problem_types[] = {
     {"outbox_backlog", PROBLEM_WARNING, PROBLEM_OF_QUEUES, "Outbox backlogs", "a row of the outbox that has been due for 5 min", "LeaseholdOutboxBacklog", "SELECT * FROM lease.outbox_problems", 0, false},
     {"outbox_refused", PROBLEM_WARNING, PROBLEM_OF_QUEUES, "Kinds with refused outbox rows", "rows of the outbox that the coordinator refused, or whose kind has no topic", "LeaseholdOutboxRefused", "SELECT * FROM lease.outbox_problems", 0, false},
     {"outbox_setting", PROBLEM_WARNING, PROBLEM_OF_QUEUES, "Unsafe server settings", "a setting of the application's server under which a file in use can be deleted, or none is", NULL, NULL, 0, true},
-    {"outbox_withdrawn", PROBLEM_WARNING, PROBLEM_OF_QUEUES, "Kinds with withdrawn outbox rows", "rows that an operator has withdrawn or cancelled, until they are requeued or discarded", NULL, NULL, 0, true},
+    {"outbox_withdrawn", PROBLEM_WARNING, PROBLEM_OF_QUEUES, "Kinds with withdrawn outbox rows", "rows that an operator has withdrawn or cancelled, until they are requeued or discarded", "LeaseholdTransferWithdrawn", NULL, 0, true},
     {"successor_missing", PROBLEM_WARNING, PROBLEM_OF_QUEUES, "Replaced files that may be the only copy", "files that are kept because their row has got a name that opens nothing", NULL, NULL, 0, true},
     {"column_undeclared", PROBLEM_WARNING, PROBLEM_OF_QUEUES, "Quarantined files that an undeclared column names", "files that are not purged, because a column which the worker does not check names them", NULL, NULL, 0, true},
     {"paused", PROBLEM_WARNING, PROBLEM_OF_QUEUES, "Paused kinds", "a kind that an operator or its budget has paused", "LeaseholdBudgetSpent", "SELECT kind FROM lease.kinds WHERE is_paused", 0, false},

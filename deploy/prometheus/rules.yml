@@ -245,6 +245,14 @@ groups:
           summary: '{{ $value }} transfers of {{ $labels.kind }} may or may not have been paid'
           description: Calls of the bank have ended without an answer. They are not sent again until a person decides.
           runbook: '"leasectl stuck" lists them. Look at the statement of the bank, and record each verdict with "leasectl transfer resolve". Do not pay one by hand before that.'
+      - alert: LeaseholdTransferWithdrawn
+        expr: max by (job, kind) (lease_outbox_transfers_withdrawn) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} transfers of {{ $labels.kind }} are withdrawn'
+          description: An operator has stopped transfers. Their payees are not paid, and nobody has said that they are owed nothing.
+          runbook: '"leasectl stuck" with the database of the application says how to send, record or discard each.'
       - alert: LeaseholdItemsDie
         expr: max by (kind) (lease_items_dead - on (instance, kind) (sum by (instance, kind) (lease_transfers_stopped) or on (instance, kind) 0 * lease_items_dead)) > 0
         labels: {severity: warning}

@@ -181,10 +181,20 @@ def write_choices(code: str, one: Entry) -> str:
     return "\n".join(map(describe_choice, choices))
 
 
+def write_alerts(one: Entry) -> str:
+    rules = (ROOT / "deploy/prometheus/rules.yml").read_text(encoding="utf-8")
+    severities = dict(re.findall(r"- alert: (\w+).*?severity: (\w+)", rules, re.DOTALL))
+    alerts = [
+        f"`{alert}`" if severities[alert] == one["severity"] else f"`{alert}` ({severities[alert]})"
+        for alert in one["alerts"]
+    ]
+    return f"Alerts: {', '.join(alerts)}."
+
+
 def write_entry(code: str, one: Entry) -> str:
     facts = [f"Listed under [`{one['problem']}`](#{one['problem']})."] if "problem" in one else []
     facts += [f"Severity: {one['severity']}."] * (one["group"] == "problems")
-    facts += [f"Alerts: `{'`, `'.join(one['alerts'])}`."] if "alerts" in one else []
+    facts += [write_alerts(one)] if "alerts" in one else []
     facts += ["It is found only in the application's database."] * ("is_in_application" in one)
     facts += ["In a sealed period, it holds the release."] * ("holds_release" in one)
     facts += [f"See [{one['see'].partition('#')[0].partition('/')[2]}](../{one['see']})."] if "see" in one else []

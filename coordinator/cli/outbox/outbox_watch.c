@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* Every wait of a step has a shorter limit. */
 #define HUNG_US INT64_C(120000000)
@@ -20,7 +21,7 @@ static const struct metric_row counter_rows[COUNTERS] = {
     [ENDED] = {"lease_outbox_ended_total", "Rows whose item was found to have ended", METRIC_COUNTER, {"kind"}},
 };
 
-enum { LATE, IN_PROGRESS, REFUSED, GAUGES };
+enum { LATE, IN_PROGRESS, REFUSED, WITHDRAWN, GAUGES };
 static const struct metric_row gauge_rows[GAUGES] = {
     [LATE] =
         {"lease_outbox_late_seconds", "How long the earliest unsent row has been due", METRIC_GAUGE, {"kind"}, 1000},
@@ -29,6 +30,10 @@ static const struct metric_row gauge_rows[GAUGES] = {
                  "Refused rows; at least 1 if the kind has no topic or its outbox is suspended",
                  METRIC_GAUGE,
                  {"kind"}},
+    [WITHDRAWN] = {"lease_outbox_transfers_withdrawn",
+                   "Cancelled or withdrawn transfers that are neither requeued nor discarded",
+                   METRIC_GAUGE,
+                   {"kind"}},
 };
 
 struct outbox_watch {
@@ -114,27 +119,48 @@ void outbox_watch_count(struct outbox_watch *watch, const char *kind, size_t sen
 struct survey {
     struct metrics *gauges;
     const struct app_reader *reader;
+    struct buf kinds; /* Each name ends with a zero byte. */
 };
 
 static void keep_status(void *context, const struct app_row *status) {
-    const struct survey *survey = context;
+    struct survey *survey = context;
     struct metrics *gauges = survey->gauges;
     const char *const *row = status->values;
     if (*row[OUTBOX_KIND] == '\0')
         return;
     survey->reader->on_row(survey->reader->context, status);
+    buf_append(&survey->kinds, row[OUTBOX_KIND], strlen(row[OUTBOX_KIND]) + 1);
     metric_set(metrics_get(gauges, LATE, &row[OUTBOX_KIND]), strtoll(row[OUTBOX_LATE_MS], NULL, 10));
     metric_set(metrics_get(gauges, IN_PROGRESS, &row[OUTBOX_KIND]), strtoll(row[OUTBOX_SENT], NULL, 10));
     metric_set(metrics_get(gauges, REFUSED, &row[OUTBOX_KIND]),
                strtoll(row[OUTBOX_REFUSED], NULL, 10) + (row[OUTBOX_REFUSAL] != NULL));
 }
 
+static void keep_count(void *gauge, const struct app_row *count) {
+    metric_set(gauge, strtoll(count->values[0], NULL, 10));
+}
+
+/* Withdrawn deletions are not counted, because they harm nobody, and there may be millions. */
+static bool count_withdrawn(struct app_db *db, const char *kind, struct metrics *gauges, struct error *error) {
+    const struct app_reader reader = {keep_count, metrics_get(gauges, WITHDRAWN, &kind)};
+    bool has_transfers = false;
+    if (!outbox_db_has_transfers(db, kind, &has_transfers, error))
+        return false;
+    return !has_transfers || outbox_db_select_waiting(db, kind, "COUNT(*)", true, &reader, error);
+}
+
 bool outbox_watch_survey(struct outbox_watch *watch, struct app_db *db, const struct app_reader *reader,
                          struct error *error) {
     struct metrics *gauges = metrics_new(gauge_rows, GAUGES);
-    struct survey survey = {gauges, reader};
+    struct survey survey = {gauges, reader, BUF_INIT};
     bool is_ok =
         outbox_db_call(db, "status", (const char *const[]){NULL}, &(struct app_reader){keep_status, &survey}, error);
+    for (size_t at = 0; is_ok && at < survey.kinds.size;) {
+        const char *kind = (const char *)survey.kinds.data + at;
+        is_ok = count_withdrawn(db, kind, gauges, error);
+        at += strlen(kind) + 1;
+    }
+    buf_release(&survey.kinds);
     if (is_ok) {
         pthread_mutex_lock(&watch->lock);
         struct metrics *old = watch->gauges;

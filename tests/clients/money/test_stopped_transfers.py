@@ -65,6 +65,8 @@ def test_cancelled_transfers__are_sent_or_dropped_as_their_remedy_says(month, wo
     month.await_counts(sent=2, dropped=1)
     (problem,) = month.problems("outbox_withdrawn")
     assert problem["cause"].startswith("cancelled transfers (1)") and "file" not in problem["detail"]
+    withdrawn = f'lease_outbox_transfers_withdrawn{{kind="{month.kind}"}}'
+    eventually(lambda: month.app.forwarding.metric(withdrawn) == 1)
     (choice,) = (one for one in problem["choices"] if word in one["command"] and "--dry-run" not in one["command"])
     assert f"{month.run}/stopped" in choice["command"] if word == "--requeue" else "not paid" in choice["destroys"]
 
@@ -74,6 +76,7 @@ def test_cancelled_transfers__are_sent_or_dropped_as_their_remedy_says(month, wo
     eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
     assert month.received() == {"ok": [3], "retried": [2]} | ({"stopped": [1]} if word == "--requeue" else {})
     assert month.problems("outbox_withdrawn") == []
+    eventually(lambda: not month.app.forwarding.metric(withdrawn))
 
 
 @pytest.mark.default_for("postgresql-django")

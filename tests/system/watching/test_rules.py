@@ -92,6 +92,7 @@ ALERTS = {
                                   {'lease_outbox_up{job="f",instance="a"}': "1 1", 'lease_outbox_up{job="f",instance="b"}': steady(1)}),
     "LeaseholdOutboxBacklog": ({'lease_outbox_late_seconds{kind="files"}': steady(301)}, {'lease_outbox_late_seconds{kind="files"}': steady(299)}),
     "LeaseholdOutboxRefused": ({'lease_outbox_rows_refused{kind="files"}': steady(1)}, {'lease_outbox_rows_refused{kind="files"}': steady(0)}),
+    "LeaseholdTransferWithdrawn": ({'lease_outbox_transfers_withdrawn{kind="pay"}': steady(1)}, {'lease_outbox_transfers_withdrawn{kind="pay"}': steady(0)}),
     "LeaseholdStartsWait": ({"lease_starts_waiting_seconds": steady(HOUR + 1)}, {"lease_starts_waiting_seconds": steady(HOUR - 1)}),
     "LeaseholdEditsWait": ({"lease_edits_parked_seconds": steady(24 * HOUR + 1)}, {"lease_edits_parked_seconds": steady(24 * HOUR - 1)}),
     "LeaseholdLapsesLate": (lateness(1, 1), lateness(20, 1)),
