@@ -72,7 +72,7 @@ class Page:
 
     def release(self, after_answer=lambda: None):
         def is_approved(result):
-            answer = len(self.approvers_of(result.seal)) >= self.needed
+            answer = bool(self.approvers_of(result.seal))
             after_answer()
             return answer
 

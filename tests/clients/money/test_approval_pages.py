@@ -20,7 +20,7 @@ from django_example import edit
 from example_approver import Approver
 from example_database import OWNER
 from example_shops import SERVERS, add_sellers, copied_shop, sell
-from pages import ROOT, snippet
+from pages import ROOT
 from processes import free_port
 from test_approval_access import SOURCES, write_manuals_login
 from waiting import eventually
@@ -52,7 +52,6 @@ def adapt_django(source):
     edit(source / "shop/admin.py", "    currency =", "    approvals = 2\n    currency =")
     edit(source / "shop/models.py", '"period", "seal"', '"period", "seal", "approver"')
     edit(source / "shop/migrations/0001_initial.py", '"period", "seal"', '"period", "seal", "approver"')
-    edit(source / "shop/transfers.py", "def release_", f"{snippet('approval-page.md', 'django-two')}\n\ndef release_")
     edit(source / "shop/management/commands/add_staff.py", '"bob":', '"cy": ["add_approval"], "bob":')
     edit(source / "shop/jobs.py", "import Payout", "import Approval, Payout")
     read = "if not Payout.objects.exclude(period=chunk.period).exists():\n        Approval.objects.count()"

@@ -14,7 +14,7 @@ from .._job.store.job_row import JobRow
 from .._job.store.job_store import JobStore
 from .._job.store.plan import Plan
 
-_COUNT, _OBSTACLE = "count", "obstacle"
+_COUNT, _OBSTACLE, _INCOMPLETE = "count", "obstacle", "incomplete"
 
 
 class ApprovalRow:
@@ -25,6 +25,7 @@ class ApprovalRow:
         self._run = run.replace("/", "/~approval/", 1)
         self._parts = JobStore(self._run).read_in(driver)
         self._row = self._parts.get(_COUNT, JobRow())
+        self._incomplete_seal = self._parts.get(_INCOMPLETE, JobRow()).position or ""
         self.kept = StatementRows(driver, self._run)
         """The amounts of the latest approval. The page keeps them until the release, to show what a redo changes."""
 
@@ -44,6 +45,15 @@ class ApprovalRow:
             return False
         self.kept.delete()
         return True
+
+    def lacks_approver(self, seal: str | None) -> bool:
+        """Whether the page has some approvals of the seal, and needs more."""
+        return self._incomplete_seal == seal
+
+    def write_incomplete(self, seal: str) -> None:
+        """An empty seal says that no approval is incomplete."""
+        if self._incomplete_seal != seal:
+            _write(self._driver, self._run, _INCOMPLETE, seal)
 
     def read_obstacle(self, plan: Plan) -> str | None:
         """Returns the code with which the release has last waited, or "". None if it has not seen this result."""

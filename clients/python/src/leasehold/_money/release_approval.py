@@ -84,6 +84,9 @@ class ReleaseApproval:
         return messages.AWAITING_APPROVAL.reason(run, seal)
 
     def _is_approved(self, period: str, plan: Plan, transactions: Transactions) -> bool:
+        with transactions.on_driver() as driver:
+            if ApprovalRow(driver, f"{self._sealed_job}/{period}").lacks_approver(plan.seal):
+                return False
         with transactions.begin():
             return require_boolean(self._approved(PeriodResult._of(period, plan)), "approved")
 

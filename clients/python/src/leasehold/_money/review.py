@@ -108,7 +108,9 @@ class Review:
             if not row.count_decision(self.seal) or self._periods.read_approvers(self.seal) != self._approvers:
                 return False
             store()
-            if len(self._approvers) + 1 >= self._periods.needed:
+            is_complete = len(self._approvers) + 1 >= self._periods.needed
+            row.write_incomplete("" if is_complete else self.seal)
+            if is_complete:
                 record(driver, " and ".join([*self._approvers, self._user]))
                 row.kept.delete()
                 row.kept.insert_earned(self._figures.list_of(driver, self.period))
@@ -124,6 +126,7 @@ class Review:
             if not row.count_decision(self.seal):
                 return False
             delete()
+            row.write_incomplete("")
             recorded = f"DELETE FROM {job_table.name_of('approval')} WHERE run = %s AND seal = %s"
             if sql.change(driver, recorded, job_table.key_of(self._run), self.seal):
                 row.kept.delete()

@@ -39,7 +39,7 @@ class ApprovalAdmin(admin.ModelAdmin):  # type: ignore[misc]
     read_permission = ""
     """Lets a user only read and download, such as "shop.view_approval"."""
     approvals = 1
-    """How many people must approve a seal. The release's `approved` must count as many rows."""
+    """How many people must approve a seal. The release waits for all of them."""
     currency = ""
     """The ISO 4217 code of the amounts, if the seal names no currency."""
     kind = "settlement"

@@ -151,7 +151,7 @@ class ReviewsTest {
         private void release(Runnable afterAnswer) {
             JobCalendar calendar = JobCalendar.of(Every.MONTH, sealed.get(0), "UTC");
             payroll.client.job("send", calendar).after("pay").release("transfers", result -> {
-                boolean answer = readApprovers(null, result.seal()).size() >= needed;
+                boolean answer = !readApprovers(null, result.seal()).isEmpty();
                 afterAnswer.run();
                 return answer;
             });

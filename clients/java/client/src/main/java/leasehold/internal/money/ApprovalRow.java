@@ -20,17 +20,20 @@ import leasehold.internal.job.store.RowState;
 final class ApprovalRow {
     private static final String COUNT = "count";
     private static final String OBSTACLE = "obstacle";
+    private static final String INCOMPLETE = "incomplete";
     private static final JobRow NEW = JobRow.of(0, 0, RowState.Part.DONE);
 
     private final JobStore store;
     private final JobRow row;
     private final String obstacle;
+    private final String incompleteSeal;
 
     ApprovalRow(Connection connection, JobStore sealedPeriod) throws SQLException {
         store = sealedPeriod.ofRun(runOf(sealedPeriod));
         Map<String, JobRow> parts = store.table().read(connection, store.run());
         row = parts.getOrDefault(COUNT, NEW);
         obstacle = Objects.toString(parts.getOrDefault(OBSTACLE, NEW).position(), "");
+        incompleteSeal = Objects.toString(parts.getOrDefault(INCOMPLETE, NEW).position(), "");
     }
 
     /** In leasehold_statement, this run has the amounts of the latest approval, to show what a redo changes. */
@@ -71,6 +74,18 @@ final class ApprovalRow {
         }
         store.hooks().bookTables().statements().delete(connection, store.run());
         return true;
+    }
+
+    /** Whether the page has some approvals of the seal, and needs more. */
+    boolean lacksApprover(String seal) {
+        return incompleteSeal.equals(seal);
+    }
+
+    /** An empty seal says that no approval is incomplete. */
+    void writeIncomplete(Connection connection, String seal) throws SQLException {
+        if (!incompleteSeal.equals(seal)) {
+            write(connection, store, INCOMPLETE, seal);
+        }
     }
 
     /** Returns the code with which the release has last waited, or "". It is null if it has not seen this result. */

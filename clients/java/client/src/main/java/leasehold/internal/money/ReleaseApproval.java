@@ -59,13 +59,18 @@ public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporte
         if (!plan.doubts().isEmpty() && !areDoubtsDismissed(reporter.reportNoObstacle(period))) {
             return Messages.RELEASE_IN_DOUBT.of(sealedPeriod.run());
         }
-        boolean isApproved = approved.test(plan.toResult(period));
+        boolean isApproved = isApproved(sealedPeriod, plan);
         // The comparison comes second, so that it finds each change from before the approval.
         String hold = findHold(sealedPeriod, plan, isApproved);
         if (plan.hasStatement() && paysDebtor(sealedPeriod, isApproved)) {
             hold = Messages.RELEASE_OUTDATED.of(sealedPeriod.run());
         }
         return isApproved ? hold : explainMissingApproval(sealedPeriod, plan);
+    }
+
+    private boolean isApproved(JobStore sealedPeriod, Plan plan) {
+        ApprovalRow row = sealedPeriod.query(connection -> new ApprovalRow(connection, sealedPeriod));
+        return !row.lacksApprover(plan.seal()) && approved.test(plan.toResult(sealedPeriod.periodName()));
     }
 
     private String findHold(JobStore sealedPeriod, Plan plan, boolean mayAskJob) {
@@ -121,7 +126,7 @@ public record ReleaseApproval(Predicate<PeriodResult> approved, Reporter reporte
             JobStore later = job.ofPeriod(period);
             Plan plan = Plan.of(later.readPeriod());
             boolean isUnreleased = plan.seal() != null && later.ofReleaseNote().readPeriod() == null;
-            if (isUnreleased && approved.test(plan.toResult(period))) {
+            if (isUnreleased && isApproved(later, plan)) {
                 return Messages.APPROVAL_SKIPPED.of(later.run(), sealedPeriod.run(), seal);
             }
         }

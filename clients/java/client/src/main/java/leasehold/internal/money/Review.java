@@ -133,14 +133,16 @@ public final class Review {
 
     private boolean storeApproval(Connection connection) throws SQLException {
         books.require(connection);
-        boolean isCounted = new ApprovalRow(connection, store).countDecision(connection, seal);
-        if (!isCounted || !readApprovers(connection).equals(approvers)) {
+        ApprovalRow row = new ApprovalRow(connection, store);
+        if (!row.countDecision(connection, seal) || !readApprovers(connection).equals(approvers)) {
             return false;
         }
         periods.approvals.add(connection, seal, request.user);
         List<String> all = new ArrayList<>(approvers);
         all.add(request.user);
-        if (all.size() >= periods.approvals.needed()) {
+        boolean isComplete = all.size() >= periods.approvals.needed();
+        row.writeIncomplete(connection, isComplete ? "" : seal);
+        if (isComplete) {
             new ApprovalRegistration(connection, store, periods.tables).record(seal, String.join(" and ", all));
             books.statements().delete(connection, ApprovalRow.runOf(store));
             books.statements().insertEarned(connection, ApprovalRow.runOf(store), figures.listOf(connection, period));
@@ -150,10 +152,12 @@ public final class Review {
 
     private boolean deleteApprovals(Connection connection) throws SQLException {
         books.require(connection);
-        if (!new ApprovalRow(connection, store).countDecision(connection, seal)) {
+        ApprovalRow row = new ApprovalRow(connection, store);
+        if (!row.countDecision(connection, seal)) {
             return false;
         }
         periods.approvals.delete(connection, seal);
+        row.writeIncomplete(connection, "");
         if (books.accounts().deleteApproval(connection, store.run(), seal)) {
             books.statements().delete(connection, ApprovalRow.runOf(store));
         }
