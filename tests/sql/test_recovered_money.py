@@ -105,6 +105,16 @@ def test_decisions__reach_a_new_installation_through_the_application(lane):
     assert load(lane, copy) == 0
 
 
+def test_cancelled_period__stays_cancelled_in_a_new_installation(lane):
+    grant = lane.grant_of(start(JUNE, job="pay"))
+    lane.decide(command("settlement", "cancel", JUNE, fence=grant.fence))
+    copy = decisions(lane)
+    assert [one["decision"] for one in copy] == ["cancelled"]
+    lane.query(FORGET)
+    assert load(lane, copy) == 1
+    assert lane.outcomes(start(JUNE, job="pay")) == "cancelled"
+
+
 def finish_june(lane, seal, **more):
     grant = lane.grant_of(start(JUNE, job="pay"))
     lane.decide(grant.says("finish", payload=json.dumps({"seal": seal * 64, "totals": {"amount": "70"}} | more)))

@@ -62,6 +62,14 @@ static const char *despite_of(const struct removal *removal) {
     return names != NULL ? names : "";
 }
 
+static bool is_despite_balances(const struct removal *removal) {
+    struct buf names = BUF_INIT;
+    buf_appendf(&names, ",%s,", despite_of(removal));
+    bool is_named = strstr(buf_text(&names), ",balances,") != NULL;
+    buf_release(&names);
+    return is_named;
+}
+
 static bool read_object_names(struct removal *removal) {
     struct buf scripts = BUF_INIT;
     struct db_result *row = NULL;
@@ -207,7 +215,7 @@ static bool check_books(struct removal *removal) {
                          "them. Settle them by other means, and then give the word balances to --despite";
     bool is_ok = check(removal, "a transfer waits for a batch file", "run 'leasectl books export' for that period",
                        "SELECT MIN(run) FROM leasehold_transfer WHERE receipt = '~file'");
-    if (!is_ok || strstr(despite_of(removal), "balances") != NULL)
+    if (!is_ok || is_despite_balances(removal))
         return is_ok;
     return check(removal, "a job has corrections that no period has paid", remedy,
                  "SELECT MIN(job) FROM leasehold_entry WHERE period = ''") &&

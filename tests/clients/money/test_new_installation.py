@@ -424,6 +424,19 @@ def test_removal_of_a_shard__prints_no_command_for_what_the_other_shard_uses(old
         assert "The kind transfers stays as it is" in printed and "  leasectl " not in printed
 
 
+def test_removal__waits_for_balances_and_corrections(old, bank):
+    def removal(*more):
+        return old.ctl("apply", old.file, "--print-removal", "--despite", ",".join([job, *more]))
+
+    job = "settlement/balances"
+    payer = old.payer("driver", bank)
+    assert payer.compute("balances", "2026-06", {"seal": ["payee", "cents"], "minimum": 15}) == "finished"
+    assert f"carries balances: {job}/2026-06\n" in removal().check(NO).err
+    old.ctl("books", "correct", job, "--payee", "bo", "--amount", "5", "--key", "fee", *WHO).check(YES)
+    assert f"corrections that no period has paid: {job}\n" in removal().check(NO).err
+    removal("balances").check(YES)
+
+
 def test_removal__waits_for_held_transfers_until_they_are_cancelled(old, bank):
     def removal(*words):
         return old.ctl("apply", old.file, "--print-removal", *words)
