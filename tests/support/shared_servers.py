@@ -40,7 +40,8 @@ def pytest_sessionstart(session):
     if is_worker(config) or config.option.collectonly:
         return
     system.adopt_orphans()
-    for number in (signal.SIGTERM, signal.SIGHUP):
+    # A shell starts a background job with SIGINT ignored, and the tests' programs would inherit that.
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)
     config.add_cleanup(functools.partial(stop_everything, session))
     if config.option.numprocesses:
