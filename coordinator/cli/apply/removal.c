@@ -100,8 +100,10 @@ static bool check(struct removal *removal, const char *cause, const char *remedy
     bool is_ok = query(removal, sql, &(struct app_reader){step_list_rows, &found});
     if (found.size > 0)
         refuse(removal, cause, buf_text(&found), remedy);
-    if (is_ok)
-        buf_appendf(&removal->checks, "\n  CASE WHEN (%s) IS NOT NULL\n       THEN '%s' END,", sql, cause);
+    if (is_ok && removal->is_mysql) /* The refusal becomes an identifier, which a backtick would end. */
+        buf_appendf(&removal->checks, "\n  CONCAT('%s: ', REPLACE(CONVERT((%s) USING utf8mb4), '`', '')),", cause, sql);
+    else if (is_ok)
+        buf_appendf(&removal->checks, "\n  '%s: ' || (%s),", cause, sql);
     buf_release(&found);
     return is_ok || lacks_table(removal);
 }

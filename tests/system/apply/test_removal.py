@@ -304,7 +304,7 @@ def test_removal__is_refused_for_each_use_on_postgresql(place, application):
         ("", "FROM leasehold_transfer"),
     ]:
         application.owner.query(FUNCTION.format(setting, use))
-        assert_script_refuses(application, script, "your own SQL uses Leasehold")
+        assert_script_refuses(application, script, "your own SQL uses Leasehold: tidy")
         assert "uses Leasehold: tidy" in removal(place, application, "--drop-records").check(NO).err
         application.owner.query("DROP FUNCTION tidy")
     call = "SELECT lease_outbox.enqueue('files', 'a')"
@@ -361,6 +361,7 @@ def test_removal__is_refused_for_each_use_on_mysql(place, application, other):
     for one, what, rest in [
         (application, "TRIGGER tidy", f"{trigger} CALL {call}"),
         (application, "TRIGGER leasehold_tidy", f"{trigger} call\n`{own}`.{call.upper()}"),
+        (application, "TRIGGER noted", "AFTER INSERT ON leasehold_outbox FOR EACH ROW DO 0"),
         (application, "PROCEDURE leasehold_outbox_tidy", "() DELETE FROM `leasehold_fate`"),
         (application, "EVENT tidy", f"ON SCHEDULE EVERY 1 DAY DISABLE DO CALL {call}"),
         (application, "VIEW paid", "AS SELECT run FROM leasehold_transfer"),
@@ -368,7 +369,7 @@ def test_removal__is_refused_for_each_use_on_mysql(place, application, other):
         (other, "VIEW queued", f"AS SELECT name FROM `{own}`.leasehold_outbox"),
     ]:
         one.admin.query(f"CREATE {what} {rest}")
-        assert_script_refuses(application, script, "your own SQL uses Leasehold")
+        assert_script_refuses(application, script, f"your own SQL uses Leasehold: {what.split()[1]}")
         one.admin.query(f"DROP {what}")
 
     other.admin.query(f"CREATE TRIGGER tidy {trigger} CALL {call}")

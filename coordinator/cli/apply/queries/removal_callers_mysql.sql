@@ -1,7 +1,8 @@
 -- A trigger, routine, view, event or foreign key of the application's that names what the removal drops. One in another database
 -- counts if it names this database too. $1 has the procedures, $2 the records that go, and $3 the value of --despite.
 SELECT MIN(name) FROM (
-    SELECT CONVERT(trigger_schema USING utf8mb4) AS db, CONVERT(trigger_name USING utf8mb4) AS name, CONVERT(action_statement USING utf8mb4) AS body
+    SELECT CONVERT(trigger_schema USING utf8mb4) AS db, CONVERT(trigger_name USING utf8mb4) AS name,
+           CONVERT(CONCAT(event_object_table, ' ', action_statement) USING utf8mb4) AS body
       FROM information_schema.triggers WHERE trigger_name NOT REGEXP '^lease_guard_[a-z0-9_-]+$' OR INSTR(action_statement, 'lease_guard') = 0
     UNION ALL SELECT CONVERT(routine_schema USING utf8mb4), CONVERT(routine_name USING utf8mb4), CONVERT(routine_definition USING utf8mb4)
       FROM information_schema.routines WHERE CONVERT(routine_name USING utf8mb4) NOT REGEXP CONCAT('^(remove_leasehold|', REPLACE($1, ',', '|'), ')$')
