@@ -144,7 +144,8 @@ SELECT payee, {currency} AS currency, due, paid, state, reason, sent_at,
             WHEN state = 'by_hand' THEN 'by_hand'
             WHEN state = 'negative' THEN 'negatives'
             WHEN state IN ('undecided', 'refused', 'returned', 'account_changed', 'held', 'stopped', 'not_sent') THEN 'unpaid'
-            WHEN due <> ROUND(due, {decimals}) THEN 'fractions' END AS list
+            WHEN due <> ROUND(due, {decimals}) THEN 'fractions'
+            WHEN state IN ('paid', 'on_its_way') THEN 'sent' END AS list
   FROM ({states}) states
 
 -- totals:
@@ -192,7 +193,7 @@ SELECT '', COUNT(*) OVER (PARTITION BY currency), currency, payee, amount, reaso
 SELECT {in_memory} list, total, currency, payee, due, paid, state, reason
   FROM (SELECT payments.*, COUNT(*) OVER (PARTITION BY list, currency) AS total,
                ROW_NUMBER() OVER (PARTITION BY list, currency ORDER BY ABS(due) DESC, payee) AS place
-          FROM ({payments}) payments WHERE list IS NOT NULL) ranked
+          FROM ({payments}) payments WHERE list <> 'sent') ranked
  WHERE place <= CASE WHEN list = 'fractions' THEN 10 ELSE 1000 END ORDER BY currency, place
 
 -- largest: currencies
@@ -286,8 +287,18 @@ run = {run} AND seal = {seal}
 -- suspects:
 {declared}
 
+-- No approval covers an account while an earlier change of it is unconfirmed.
+-- sort_of_account: approved
+'unapproved_accounts'
+-- sort_of_account:
+CASE WHEN EXISTS (SELECT 1 FROM {account} marks
+                   WHERE marks.run = {job} AND marks.seal = 'unconfirmed' AND marks.payee = present.payee {like_own_tables})
+     THEN 'unapproved_accounts' ELSE 'new_accounts' END
+
 -- The last column is not shown. It lets the page notice a further change before the approval.
 -- accounts:
-SELECT '', COUNT(*) OVER (), '', payee, SUBSTR(earlier, 17), SUBSTR(mark, 17), mark
-  FROM (SELECT payee, mark, {earlier_mark} AS earlier FROM ({suspects}) present) present
- WHERE CASE WHEN mark {exactly} <> earlier THEN {is_listed} END ORDER BY payee LIMIT 1000
+SELECT list, COUNT(*) OVER (PARTITION BY list), '', payee, SUBSTR(earlier, 17), SUBSTR(mark, 17), mark
+  FROM (SELECT payee, mark, earlier, CAST({sort_of_account} AS {text}) AS list
+          FROM (SELECT payee, mark, {earlier_mark} AS earlier FROM ({suspects}) present) present
+         WHERE CASE WHEN mark {exactly} <> earlier THEN {is_listed} END) changed
+ ORDER BY payee LIMIT 1000

@@ -115,6 +115,11 @@ class Page:
         insert = "INSERT INTO leasehold_test_job (run, part, fence, commits, state) VALUES (%s, '', 0, 0, 'closed')"
         self.payroll.query(insert, self.payroll.stored(f"{KIND}/send/{JUNE}"))
 
+    def restore(self):
+        self.approvals.clear()
+        for runs in ("~%", "send%"):
+            self.payroll.query("DELETE FROM leasehold_test_job WHERE run LIKE %s", self.payroll.stored(f"{KIND}/{runs}"))
+
     def undo(self):
         self.payroll.start_over()
 

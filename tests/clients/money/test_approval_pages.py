@@ -192,6 +192,7 @@ def close_february(story):
     story.operate("close", f"settlement/send-royalties/{month}", "--paid-elsewhere")
     story.see(month, "paid_elsewhere")
     assert "Not sent yet" not in story.shown()
+    assert "[unprotected_read]" not in story.shown()
 
 
 def refuse_others(story):

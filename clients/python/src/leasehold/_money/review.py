@@ -219,4 +219,5 @@ class Review:
     def _list_reasons(self) -> list[str]:
         if "unfinished" in self._facts:
             return []
-        return [*self._plan.doubts, *warnings_of(self._periods.job, self._plan)]
+        doubts = self._plan.doubts if "doubted" in self._facts else []
+        return [*doubts, *warnings_of(self._periods.job, self._plan)]

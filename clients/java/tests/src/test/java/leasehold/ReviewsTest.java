@@ -113,6 +113,10 @@ class ReviewsTest {
                     payroll.correct(Correction.of("ann", BigDecimal.valueOf(5), "a", "late sale", "al"));
                 }
                 case "close" -> payroll.store().ofRun("settlement/send/" + JUNE).mark(RowState.Period.CLOSED);
+                case "restore" -> {
+                    approvers.clear();
+                    payroll.query("DELETE FROM leasehold_job WHERE run LIKE '%/~%' OR run LIKE '%/send%'");
+                }
                 case "undo" -> payroll.startOver(JUNE);
                 case "find" -> payee = rest;
                 case "two" -> needed = 2;

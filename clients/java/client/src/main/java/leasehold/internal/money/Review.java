@@ -246,8 +246,10 @@ public final class Review {
 
     private List<String> listReasons() {
         List<String> reasons = new ArrayList<>();
-        if (!facts.contains("unfinished")) {
+        if (facts.contains("doubted")) {
             plan.doubts().forEach(doubt -> reasons.add(doubt.toString()));
+        }
+        if (!facts.contains("unfinished")) {
             reasons.addAll(SealedLists.warningsOf(periods.job, plan));
         }
         return reasons;
