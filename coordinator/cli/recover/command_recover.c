@@ -95,7 +95,7 @@ static void ask_for_lost_writes(struct recover *recover) {
                              "'manage.py restore_files', or in Spring --leasehold.files.command=restore");
     recover_ask(recover,
                 "start the application, its workers and its forwarder. If its database was restored, enter the "
-                "lost writes again with their original times: sales, rates, corrections, accounts and holds. A job "
+                "lost writes again: sales and rates with their original times, corrections, accounts and holds. A job "
                 "whose periods were lost fails until you have repeated this command");
 }
 

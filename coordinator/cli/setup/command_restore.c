@@ -27,7 +27,7 @@ static enum cli_exit run(struct cli *cli) {
     if (!is_ok)
         return cli_fail_with(cli, &error);
     cli_note(cli, prepares ? "prepared: run pg_restore with the same login, then 'leasectl restore finish'"
-                           : "finished: 'leasectl jump --plan' compares the database with the topics");
+                           : "finished: now run 'leasectl recover', or without an application 'migrate' and 'jump'");
     return CLI_YES;
 }
 

@@ -62,7 +62,7 @@ public interface Messages {
     Message PAYOUTS_EDITED = new Message("payouts_edited", "nobody can approve {0}, because its rows in {1} have changed since they were sealed");
     Message REDO_IN_DOUBT = new Message("redo_in_doubt", "no money is released, because {0}");
     Message DIFFERENCES = new Message("differences", "what it has paid differs from what is due, for {0} of its payees (list {1})");
-    Message PAYS_DEBTOR = new Message("pays_debtor", "it would pay '{0}' and {1} more without deducting what an earlier period has paid them too much");
+    Message PAYS_DEBTOR = new Message("pays_debtor", "it would pay '{0}' without deducting what an earlier period has paid them too much; other such payees: {1}");
     Message ACCOUNT_CHANGED = new Message("account_changed", "not sent, because the payee's account has changed since the approval");
     Message PAID_MARKS_LOST = new Message("paid_marks_lost", "its redo has replaced the rows of {0} that the Sender's record had changed, so paid payees may look unpaid there. Pay nobody from those rows");
     Message UNSENDABLE = new Message("unsendable", "{0} {1}. Correct the job or its input, and redo the period");
