@@ -23,7 +23,7 @@ static void print_overview(FILE *file) {
     for (size_t i = 0; cli_commands[i] != NULL; i++) {
         if (cli_commands[i] == heading->first)
             fprintf(file, "\n%s\n", heading++->title);
-        fprintf(file, "  %-16s %s\n", cli_commands[i]->name, cli_commands[i]->summary);
+        fprintf(file, "  %-17s %s\n", cli_commands[i]->name, cli_commands[i]->summary);
     }
     fputs("\n"
           "'leasectl COMMAND --help' describes a command, with examples. --version prints the version.\n"
@@ -70,7 +70,7 @@ static bool print_second_words(const char *word, FILE *file) {
             continue;
         if (found++ == 0)
             fprintf(file, "Usage: leasectl %s COMMAND [ARGUMENTS] [OPTIONS]\n\nCommands:\n", word);
-        fprintf(file, "  %-16s %s\n", cli_commands[i]->name, cli_commands[i]->summary);
+        fprintf(file, "  %-17s %s\n", cli_commands[i]->name, cli_commands[i]->summary);
     }
     if (found > 0)
         fprintf(file, "\n'leasectl %s COMMAND --help' describes a command, with examples.\n", word);

@@ -315,9 +315,7 @@ def test_hosted_administrator__runs_the_script_or_is_told_the_grant(place, appli
 
 def test_script__gives_up_on_a_record_of_transfers_that_is_in_use(place, application):
     application.set_up(place)
-    application.admin.query(
-        "ALTER TABLE leasehold_transfer DROP currency, DROP payment, DROP keyed_at, DROP verdict, DROP noticed"
-    )
+    application.admin.query("ALTER TABLE leasehold_transfer DROP seal, DROP sent_at, DROP account")
     script = (
         Leasectl.of(place, app_database=application.admin.url)("apply", application.file, "--print-sql").check(YES).out
     )

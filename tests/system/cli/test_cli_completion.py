@@ -70,7 +70,7 @@ def test_every_command_and_every_option_is_offered(ctl):
     overview = ctl("--help").check(YES).out.split("Commands:\n")[1].split("\n\n'")[0]
     rows = [line for line in overview.splitlines() if line.startswith("  ")]
     for line in rows:
-        name = line[2:18].split()
+        name = line[2:19].split()
         assert name[0] in [one.split("\t")[0] for one in ctl("--complete", "").lines]
         told = ctl(*name, "--help").check(YES).out
         offered = [one.split("\t")[0] for one in ctl("--complete", *name, "--").lines]

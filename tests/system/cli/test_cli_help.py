@@ -15,6 +15,7 @@ COMMANDS = [
     "guard add", "guard fence", "guard grant", "guard ls", "guard check", "guard convert", "guard remove",
     "outbox install", "outbox forward", "outbox withdraw", "outbox restored", "outbox allow", "outbox fate",
     "transfer count", "transfer ls", "transfer resolve",
+    "books payments", "books statement", "books entries", "books correct", "books differences", "books export",
     "migrate", "topics", "apply", "kind add", "kind ls", "kind set", "config show", "completion",
     "recover", "accept", "restore", "jump", "adopt",
 ]
