@@ -117,8 +117,9 @@ class Page:
 
     def restore(self):
         self.approvals.clear()
-        for runs in ("~%", "send%"):
-            self.payroll.query("DELETE FROM leasehold_test_job WHERE run LIKE %s", self.payroll.stored(f"{KIND}/{runs}"))
+        for table, runs in [("job", "~%"), ("job", "send%"), ("due", "pay%")]:
+            delete = f"DELETE FROM leasehold_test_{table} WHERE run LIKE %s"
+            self.payroll.query(delete, self.payroll.stored(f"{KIND}/{runs}"))
 
     def undo(self):
         self.payroll.start_over()

@@ -116,6 +116,7 @@ class ReviewsTest {
                 case "restore" -> {
                     approvers.clear();
                     payroll.query("DELETE FROM leasehold_job WHERE run LIKE '%/~%' OR run LIKE '%/send%'");
+                    payroll.query("DELETE FROM leasehold_due");
                 }
                 case "undo" -> payroll.startOver(JUNE);
                 case "find" -> payee = rest;
