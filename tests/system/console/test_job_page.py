@@ -179,6 +179,8 @@ def test_pages__fit_can_be_read_and_break_no_word(browser, console):
             browser.look(size, is_dark)
             browser.open(console.url(path))
             picture = browser.shoot(f"{name}-{look}")
+            # A closed remedy is laid out in the width of its summary, which nobody sees.
+            browser.run("document.querySelectorAll('main details').forEach(one => one.open = true)")
             assert (browser.complaints(), browser.run(BROKEN)) == ([], []), picture
             assert browser.run(CONTRAST)[0] >= 4.5, (browser.run(CONTRAST), picture)
             assert browser.run("return document.documentElement.scrollWidth <= innerWidth"), picture
