@@ -117,12 +117,16 @@ def open_case(browser, console, lease):
     assert f"cleanup/{lease}" in browser.text("dialog") and "host-" in browser.text("#resolve-evidence")
 
 
-def say(browser, verdict, token=TOKEN):
+def fill_in(browser, verdict, token=TOKEN):
     browser.find(f"[name=verdict][value={verdict}]").click()
     for name, text in (("actor", "ann"), ("reason", "seen on the disk"), ("token", token)):
         field = browser.find(f"dialog [name={name}]")
         field.clear()
         field.send_keys(text)
+
+
+def say(browser, verdict, token=TOKEN):
+    fill_in(browser, verdict, token)
     browser.find("dialog [type=submit]").click()
 
 
@@ -167,8 +171,8 @@ def test_an_answer_belongs_to_its_own_case(browser, console):
 def test_two_presses_at_once_send_nothing(browser, console):
     open_case(browser, console, "f11")
     browser.run("window.sent = 0; window.fetch = () => { window.sent++; return new Promise(() => {}); }")
-    say(browser, "done")
-    browser.run("document.forms[0].requestSubmit()")
+    fill_in(browser, "done")
+    browser.run("document.forms[0].requestSubmit(); document.forms[0].requestSubmit()")
     assert "This applies only if" in browser.text("#resolve-said") and browser.run("return window.sent") == 0
 
 
