@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from release import ROOT
 from rules import claim, command, start
 
 pytestmark = pytest.mark.default
@@ -103,6 +104,18 @@ def test_decisions__reach_a_new_installation_through_the_application(lane):
     assert lane.items_of(lane.decide(request()))[0]["reason"] == "not_begun"
     assert lane.outcomes(command(KIND, "retry", NAME)) == "retried"
     assert load(lane, copy) == 0
+
+
+def test_verdict_on_an_adopted_transfer__is_found_after_a_restore(lane):
+    live(lane, "request cancel")
+    copy = [one | {"payload": PAYLOAD, "transfer": {"payment": 1}} for one in decisions(lane)]
+    lane.query(FORGET)
+    load(lane, copy)
+    report = json.dumps({"state": "confirmed", "amount": "70", "payment": 1, "verdict": "paid_elsewhere"})
+    assert lane.outcomes(command(KIND, "retry", NAME, transfer=report, verdict="paid_elsewhere")) == "retried"
+    query = (ROOT / "coordinator/cli/outbox/queries/outbox_items.sql").read_text()
+    lane.query(f"PREPARE since_the_backup AS {query}")
+    assert lane.query("EXECUTE since_the_backup(%s, '[]', %s)", [KIND, str(SERIAL)]) == [(NAME, 0, "ready", None)]
 
 
 def test_cancelled_period__stays_cancelled_in_a_new_installation(lane):
