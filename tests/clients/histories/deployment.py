@@ -20,6 +20,7 @@ HERE = Path(__file__).resolve().parent
 WHO = ("--actor", "ann", "--reason", "a history")
 # With a brake, one payee's faults would change the history of another.
 SETUP_FILE = "[application]\nname = shop\n[transfers]\nbrake_after = 0\n"
+ADDED_TABLES = "leasehold_approval, leasehold_account, leasehold_entry, leasehold_statement"
 TABLES = [
     "CREATE TABLE earning (payee varchar(20), currency char(3), amount int)",
     "CREATE TABLE payout (period char(7), payee varchar(20), currency char(3), amount int, is_paid boolean, "
@@ -79,7 +80,11 @@ class Deployment(contextlib.ExitStack):
         self.coordinator.start()
 
     def restore(self, dump):
+        """A dump from before the upgrade does not drop the tables that it lacks, and a restored database has none."""
         self.forwarder.kill()
+        self.app.query(f"DROP TABLE IF EXISTS {self.waits.decisions}, {ADDED_TABLES}")
+        if not self.app.is_mysql:
+            self.app.query("DROP SCHEMA lease_outbox CASCADE")
         self.app.load(dump)
         self.waits.skip_silence_of_forwarder()
 

@@ -143,8 +143,12 @@ def _meet_in_one_attempt(first, second, random):
 
 
 def month_orders(length=6):
-    """Orders of the month's events, in which each event directly follows each other once. A month has one upgrade."""
-    pairs = [pair for pair in itertools.product(MONTH_EVENTS, repeat=2) if pair != ("upgrade", "upgrade")]
+    """Orders of the month's events, in which each event directly follows each other once.
+
+    A month has one upgrade. No loss comes before it, because release 0.9.0 has no `leasectl recover`.
+    """
+    left_out = {("upgrade", "upgrade"), ("restore", "upgrade"), ("adopt", "upgrade")}
+    pairs = [pair for pair in itertools.product(MONTH_EVENTS, repeat=2) if pair not in left_out]
     orders = []
     while pairs:
         first = next((pair for pair in pairs if pair[1] == "upgrade"), pairs[0])
