@@ -15,6 +15,8 @@
 enum { LINE_BYTES_MAX = ITEM_ROW_BYTES_MAX, SAMPLE_SIZE = 65536 };
 enum { EMPTY_RECORDS_MAX = 10000 }; /* no list of names has so many in a row, but /dev/zero or a disk image does */
 
+#define NOT_UTF8 "not UTF-8 text: name its encoding, for example --encoding CP949"
+
 /* ---- lines ---- */
 
 static bool is_line_end(const struct item_file *file, char byte) {
@@ -197,6 +199,17 @@ static void choose_format(struct item_file *file, const char *sample) {
                             "say which it is with --column or --format names");
 }
 
+/* Some names in CP949 are also valid UTF-8, and would be sent garbled if only the others were refused. */
+static bool check_encoding(const char *text, bool has_ended, struct error *error) {
+    for (size_t number = 1; *text != '\0'; number++) {
+        size_t size = strcspn(text, "\n");
+        if ((text[size] == '\n' || has_ended) && !text_is_utf8(text, size))
+            return error_set(error, ERROR_REJECT, "encoding", "line %zu: " NOT_UTF8, number);
+        text += size + (text[size] == '\n');
+    }
+    return true;
+}
+
 /* Reads ahead, but a slow pipe is judged by its first lines. */
 static bool examine(struct item_file *file, struct error *error) {
     enum item_event event = ITEM_READ;
@@ -210,6 +223,8 @@ static bool examine(struct item_file *file, struct error *error) {
         return error_set(error, ERROR_REJECT, "encoding",
                          "the input has NUL bytes: use --null for names that end in NUL, or --encoding UTF-16LE for "
                          "UTF-16 without a byte order mark; of compressed formats, only gzip is read");
+    if (!check_encoding(buf_text(&file->text), event == ITEM_END, error))
+        return false;
     file->ends_lines_with_return = has_only_returns(buf_text(&file->text));
     if (file->ends_lines_with_return)
         cli_note(file->cli, "warning: the input has no line feeds, so carriage returns are taken as line ends");
@@ -229,8 +244,7 @@ static bool check_line(struct item_file *file, struct error *error) {
         return error_set(error, ERROR_REJECT, "line", "longer than %d bytes", LINE_BYTES_MAX);
     if (strlen(buf_text(line)) < line->size)
         return error_set(error, ERROR_REJECT, "line", "contains a NUL byte");
-    return text_is_utf8(buf_text(line), line->size) ||
-           error_set(error, ERROR_REJECT, "line", "not UTF-8 text: name its encoding, for example --encoding CP949");
+    return text_is_utf8(buf_text(line), line->size) || error_set(error, ERROR_REJECT, "line", NOT_UTF8);
 }
 
 static enum item_event parse_line(struct item_file *file, struct error *error) {

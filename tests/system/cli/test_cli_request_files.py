@@ -90,6 +90,7 @@ def test_an_s3_inventory(read):
         (TABLE + '"c/3".gz,1,x\n', (), "line 4: misplaced quote"),
         ("key,n\na,1\ncafé,1\n".encode("latin-1"), (), "line 3: not UTF-8"),
         (TABLE.encode("cp949"), (), "line 2: not UTF-8 text: name its encoding, for example --encoding CP949"),
+        ("황철호.jpg\n김민수.jpg\n".encode("cp949"), (), "line 2: not UTF-8"),
         (TABLE.replace("key", "파일명").encode("cp949"), (), "--encoding CP949"),
         (TABLE.encode("cp949") + b"\xff\xff,1,x\n", ("--encoding", "CP949"), "not CP949"),
         (TABLE.encode("utf-16-le"), (), "--encoding UTF-16LE"),
