@@ -105,6 +105,7 @@ class Archive:
             command = [python_environment() / "bin/python", "-B", PROGRAMS / "0.5.0/documents.py"]
         else:
             command = java_command("0.5.0", "spring-archive", "archive.Documents", tree, "batch")
+            environment["UPGRADED"] = str(tree == release.ROOT).lower()
         child = Child(self.framework, [*command, *calls], f"{self.store}-{calls[0]}.log", environment).start()
         self.app.ending.callback(child.kill)
         return child
@@ -114,4 +115,4 @@ class Archive:
         assert child.wait(300) == 0, child.log_tail()
 
     def files(self):
-        return sorted(file.name for file in self.store.iterdir())
+        return sorted(file.name for file in self.store.iterdir() if file.is_file())

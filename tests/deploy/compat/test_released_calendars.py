@@ -54,5 +54,6 @@ def test_stored_files__are_deleted_unless_a_row_has_them_again(site, client):
     archive.app.make_due()
     archive.app.forwarder(site.rolling.new)
     archive.start(release.ROOT, "work")
-    eventually(lambda: not archive.app.keys(), 300, "the outbox is empty", every=0.2)
+    is_no_purge = "CONCAT_WS('', payload) NOT LIKE '%leasehold.purge%'"
+    eventually(lambda: not archive.app.keys(is_no_purge), 300, "the outbox has only purges", every=0.2)
     assert archive.files() == ["kept", "restored", "used again"]

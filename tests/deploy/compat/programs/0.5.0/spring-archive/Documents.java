@@ -10,6 +10,8 @@ import leasehold.spring.ItemHandler;
 import leasehold.spring.StoredFile;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
+import org.springframework.context.annotation.Bean;
 import org.springframework.stereotype.Component;
 import org.springframework.transaction.support.TransactionTemplate;
 
@@ -28,6 +30,15 @@ public class Documents {
         void delete(String key) throws IOException {
             Files.deleteIfExists(Path.of(System.getenv("STORE"), key));
         }
+    }
+
+    /** The upgrade's step for a handler that deletes. It uses reflection, because this is compiled against 0.5.0. */
+    @Bean
+    @ConditionalOnProperty("upgraded")
+    static Object withoutQuarantine() throws ReflectiveOperationException {
+        Class<?> type = Class.forName("leasehold.spring.FileKind");
+        Object kind = type.getConstructor(String.class).newInstance("spring-files");
+        return type.getMethod("withoutQuarantine").invoke(kind);
     }
 
     private static void save(EntityManager entities, String[] words) {
