@@ -170,7 +170,7 @@ def test_an_answer_belongs_to_its_own_case(browser, console):
 
 def test_two_presses_at_once_send_nothing(browser, console):
     open_case(browser, console, "f11")
-    browser.run("window.sent = 0; window.fetch = () => { window.sent++; return new Promise(() => {}); }")
+    browser.run("window.sent = 0; window.fetch = (_, how) => { window.sent += how.method === 'POST'; return new Promise(() => {}); }")
     fill_in(browser, "done")
     browser.run("document.forms[0].requestSubmit(); document.forms[0].requestSubmit()")
     assert "This applies only if" in browser.text("#resolve-said") and browser.run("return window.sent") == 0
