@@ -95,8 +95,9 @@ static void ask_for_lost_writes(struct recover *recover) {
                              "'manage.py restore_files', or in Spring --leasehold.files.command=restore");
     recover_ask(recover,
                 "start the application, its workers and its forwarder. If its database was restored, enter the "
-                "lost writes again: sales and rates with their original times, corrections, accounts and holds. A job "
-                "whose periods were lost fails until you have repeated this command");
+                "lost writes again: sales and rates with their original times, accounts, holds, and only those "
+                "corrections that the first lost period had taken. Book the other corrections once this command is "
+                "done. A job whose periods were lost fails until you have repeated this command");
 }
 
 static enum cli_exit run_stages(struct recover *recover) {

@@ -62,6 +62,10 @@ class BooksSearch(EarningsSearch):
         self._book(self.corrections[first:])
 
     def _repeat_corrections(self, _lost_months):
+        """A lost month was computed right after the backup, so it had taken none of the lost corrections."""
+
+    def restore(self):
+        super().restore()
         self._book(self.corrections[self.corrections_in_dump :])
 
     def _book(self, corrections):
