@@ -102,8 +102,9 @@ bool unbooked_report(struct recover *recover, const char *kind) {
     if (undecided > 0)
         recover_ask(recover,
                     "%zu transfers were sent after the backup, and no find has seen them. 'leasectl stuck --problem "
-                    "transfer_undecided' lists them. If the bank has made them all, add --confirm-sent; decide any "
-                    "other first. A payment that only wrote to the restored database, or to a batch file that you have "
+                    "transfer_undecided' lists those that nobody has dismissed. If the bank has made them all, add "
+                    "--confirm-sent; decide any other first. A payment that only wrote to the restored database, or to "
+                    "a batch file that you have "
                     "not uploaded, was not made",
                     undecided);
     if (unbooked > undecided)

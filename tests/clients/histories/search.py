@@ -429,6 +429,10 @@ class Search:
             if not (self.operator.follow_advice() or unpaid or "waiting" in self.states.values()):
                 break
         said = self.deployment.recover()
+        if "--confirm-sent" in said:  # Somebody has dismissed a payment that a restore had left undecided.
+            self.deployment.recover("--confirm-sent")
+            self.work()
+            said = self.deployment.recover()
         assert "done: " in said, said
         is_reported = self.operator.is_asked_to_book() or "upgrade" in self.month.steps
         booked_before = self.operator.read_entries()
