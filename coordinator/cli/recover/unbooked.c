@@ -104,8 +104,7 @@ bool unbooked_report(struct recover *recover, const char *kind) {
                     "%zu transfers were sent after the backup, and no find has seen them. 'leasectl stuck --problem "
                     "transfer_undecided' lists those that nobody has dismissed. If the bank has made them all, add "
                     "--confirm-sent; decide any other first. A payment that only wrote to the restored database, or to "
-                    "a batch file that you have "
-                    "not uploaded, was not made",
+                    "a batch file that you have not uploaded, was not made",
                     undecided);
     if (unbooked > undecided)
         recover_ask(recover, "%slet the workers book %zu payments again", waits_for_periods ? "after that, " : "",
