@@ -169,6 +169,20 @@ def test_renamed_row__keeps_a_shared_file_until_the_advice_is_followed(site, sma
     assert fates()["draft"] == "kept: it was queued again"
 
 
+@pytest.mark.parametrize(
+    ("client", "store", "server"), [(client, "folder", "any_mysql") for client in (django, spring)]
+)
+def test_renamed_row__stays_in_doubt_beside_a_name_that_only_the_collation_matches(site, small_place):
+    for row, name in enumerate(["draft", "DRAFT"], 1):
+        site.call("put", name, name)
+        site.call("set", row, name)
+    site.call("set", 1, "final")
+    site.let_pass(is_month=False)
+    assert site.queued() == {"draft"}
+    problems = small_place.ctl_json("stuck", app_database=site.app.url, ok=(0, 1))
+    assert "successor_missing" in [row["problem"] for row in problems]
+
+
 def start_worker_with_a_lasting_survey(site, row):
     """Drops the row, and delays the survey for its file by half a second. The worker then reuses it for 25 s."""
     app = site.app
