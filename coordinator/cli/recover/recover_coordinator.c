@@ -8,7 +8,7 @@
 #include <string.h>
 
 enum {
-    LOOK_MS = 500,
+    LOOK_MS = 100,
     STANDSTILL_US = 20000000, /* A coordinator that has just started gets its partitions within this time. */
     PROGRESS_US = 5000000,
 };
@@ -114,7 +114,7 @@ static enum cli_exit catch_up(struct recover *recover) {
 
 /* One that has just started needs a moment to take its lock. */
 static enum cli_exit require_coordinator(struct recover *recover) {
-    enum { LOOKS_MAX = 6 };
+    enum { LOOKS_MAX = 30 };
     for (int look = 0; look < LOOKS_MAX; look++) {
         struct db_result *row = NULL;
         if (!recover_query(recover, "setup/coordinators", (const char *const[]){NULL}, &row))
