@@ -147,8 +147,10 @@ class BatchDeletion:
             require_done("forget", self._options.forget(connection, sorted(deleted_for_good)), self._loop)
 
     def _read_successors(self, connection: sql.Connection) -> None:
-        if self._begun and self._options.store and not self._options.is_async:
-            self._successors = self._table.successors(connection, self._kind, sorted(self._begun))
+        """A use without a reason may be a lenient collation's match, which must not hide a renamed row."""
+        keys = self._begun | {key for key, reason in self._used.items() if not reason}
+        if keys and self._options.store and not self._options.is_async:
+            self._successors = self._table.successors(connection, self._kind, sorted(keys))
 
     def _process_all(self) -> _Pause | None:
         """Stops and returns a pause if the store is down.
@@ -217,12 +219,12 @@ class BatchDeletion:
         if key in self._purges and not self._options.has_quarantine:
             raise LeaseError(messages.QUARANTINE_OFF.reason())
         self._adopt_legacy_copy(key)
+        if fate := self._keep_for_successor(key):
+            return fate
         if key in self._used:
             return self._keep(key, self._used[key])
         if key not in self._begun:
             return None
-        if fate := self._keep_for_successor(key):
-            return fate
         if key in self._postponed:
             return Fate("quarantined", self._postponed[key], is_postponed=True)
         fate = self._remove(key)

@@ -159,9 +159,12 @@ final class BatchDeletion {
         }
     }
 
+    /** A use without a reason may be a lenient collation's match, which must not hide a renamed row. */
     private void readSuccessors(Connection connection) throws SQLException {
-        if (!begun.isEmpty() && options.store != null) {
-            successors.putAll(table.successors(connection, kind, List.copyOf(begun)));
+        List<String> asked = new ArrayList<>(begun);
+        used.keySet().stream().filter(key -> used.get(key) == null).forEach(asked::add);
+        if (!asked.isEmpty() && options.store != null) {
+            successors.putAll(table.successors(connection, kind, asked));
         }
     }
 
@@ -248,15 +251,15 @@ final class BatchDeletion {
         if (purges.contains(key) && !options.hasQuarantine()) {
             throw Messages.QUARANTINE_OFF.reason().toException();
         }
+        Fate kept = keepForSuccessor(key);
+        if (kept != null) {
+            return kept;
+        }
         if (used.containsKey(key)) {
             return keep(key, used.get(key));
         }
         if (!begun.contains(key)) {
             return null;
-        }
-        Fate kept = keepForSuccessor(key);
-        if (kept != null) {
-            return kept;
         }
         if (postponed.containsKey(key)) {
             return Fate.postponed(postponed.get(key));
