@@ -51,7 +51,9 @@ CREATE OR REPLACE VIEW lease.run_problems AS
            WHEN 'unsendable' THEN lease.remedy_of(NULL, '{rows_back,earlier_code,paid_elsewhere,redo_earlier}',
                 ARRAY(SELECT jsonb_array_elements_text(h.result -> 'doubts') FROM lease.period_history h
                        WHERE h.lease = c.after || substr(j.lease, length(j.job) + 1) AND h.kind = j.kind), true)::text
-           WHEN 'start-over' THEN CASE WHEN c.after IS NOT NULL AND j.code = 'basis_changed' THEN '{accept_change,rest_paid}'
+           WHEN 'start-over' THEN CASE WHEN j.code = 'record_lost' AND c.after IS NOT NULL THEN '{recover,rest_paid}'
+                                       WHEN j.code = 'record_lost' AND j.job IS NOT NULL THEN '{recover,discard,undone_in_application}'
+                                       WHEN c.after IS NOT NULL AND j.code = 'basis_changed' THEN '{accept_change,rest_paid}'
                                        WHEN c.after IS NOT NULL THEN '{rest_paid}'
                                        WHEN j.job IS NOT NULL AND j.code <> 'basis_changed' THEN '{discard,undone_in_application}'
                                        WHEN j.job IS NOT NULL THEN '{undone_in_application,accept_change}'

@@ -90,7 +90,10 @@ static enum cli_exit report_periods(struct recover *recover) {
         if (period_has(rows, i, PERIOD_VERDICT, "unfinished"))
             recover_ask(recover, "let the job compute %s again", run);
         else if (period_has(rows, i, PERIOD_VERDICT, "doubted"))
-            recover_ask(recover, "%s has other amounts than before the restore: answer its doubt in 'leasectl stuck'",
+            recover_ask(recover,
+                        "%s has other amounts than before the restore: answer its doubt in 'leasectl stuck'. If it "
+                        "only lacks corrections, dismiss the doubt. Once this command is done, book those corrections "
+                        "again and also book the period's differences, which offset what it has paid for them",
                         run);
         else if (period_has(rows, i, PERIOD_VERDICT, "unreleased"))
             recover_ask(recover,
