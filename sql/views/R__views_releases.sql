@@ -230,7 +230,7 @@ DROP FUNCTION IF EXISTS lease.transfer_amounts(text, json);
 CREATE FUNCTION lease.transfer_amounts(p_kind text, p_keys json)
 RETURNS TABLE (lease text, amount text, is_paid_elsewhere boolean, state text, currency text, payment int,
                key_number int, is_new boolean, is_spent boolean, is_listed boolean, upheld_payments int[], is_sent boolean,
-               is_stopped boolean)
+               is_stopped boolean, has_open_notice boolean)
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
   SELECT k.key, coalesce(t.amount, '0'), t.is_paid_elsewhere,
          CASE WHEN t.is_paid_elsewhere AND (t.amount IS NOT NULL AND t.state IN ('sent', 'confirmed') OR t.payment > 1) THEN 'confirmed'
@@ -238,7 +238,8 @@ LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
               WHEN t.state = 'new' THEN 'unsent' ELSE t.state END,
          t.currency, t.payment, t.key_number, t.state = 'new', t.state IN ('sent', 'confirmed', 'undecided'),
          l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NOT NULL AND t.state <> 'new', t.upheld_payments,
-         t.state IN ('sent', 'confirmed'), t.is_stopped
+         t.state IN ('sent', 'confirmed'), t.is_stopped,
+         (l.state NOT IN ('finished', 'dead') AND l.payload ->> 'noticed' = t.payment::text) IS TRUE
     FROM json_array_elements_text(p_keys) k (key)
     LEFT JOIN LATERAL (SELECT x.bundle FROM lease.bundled_item x WHERE x.lease = k.key AND x.kind = p_kind LIMIT 1) b ON true
    CROSS JOIN LATERAL (SELECT CASE WHEN b.bundle IS NULL THEN x ELSE json_populate_record(x, json_build_object(

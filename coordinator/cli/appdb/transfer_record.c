@@ -96,14 +96,18 @@ static void set_unless_empty(json_t *object, const char *name, const struct buf 
     json_build_set_text(object, name, text->size > 0 ? text->data : NULL);
 }
 
-void transfer_record_append_payload(const struct transfer_record *record, struct buf *json) {
+static json_t *build_payload(const struct transfer_record *record) {
     bool is_released = record->seal.size > 0;
     const char *amount = buf_text(is_released ? &record->due : &record->amount);
     json_t *payload = json_build_object();
     json_build_set_text(payload, "amount", strpbrk(amount, "123456789") != NULL ? amount : "0");
     json_build_set_text(payload, "seal", is_released ? buf_text(&record->seal) : NO_SEAL);
     set_unless_empty(payload, "currency", &record->currency);
-    json_build_finish(payload, json);
+    return payload;
+}
+
+void transfer_record_append_payload(const struct transfer_record *record, struct buf *json) {
+    json_build_finish(build_payload(record), json);
 }
 
 void transfer_record_append_report(const struct transfer_record *record, struct buf *json) {
@@ -295,19 +299,42 @@ static bool require_due(struct app_db *db, const char *reference, const struct t
     return is_ok;
 }
 
-bool transfer_record_enqueue(struct app_db *db, const char *kind, const char *reference,
-                             const struct transfer_record *record, struct error *error) {
+static bool enqueue(struct app_db *db, const char *kind, const char *reference, const struct transfer_record *record,
+                    json_t *members, struct error *error) {
     const char *sql = app_db_dialect(db) == APP_MYSQL ? "CALL leasehold_enqueue($1, $2, $3, 0)"
                                                       : "SELECT lease_outbox.enqueue($1, $2, $3)";
     struct buf payload = BUF_INIT;
-    transfer_record_append_payload(record, &payload);
+    json_build_finish(members, &payload);
     bool is_ok = require_due(db, reference, record, error) &&
                  app_db_query(db, sql, (const char *const[]){kind, reference, buf_text(&payload)}, 3, NULL, error);
     buf_release(&payload);
     return is_ok;
 }
 
+bool transfer_record_enqueue(struct app_db *db, const char *kind, const char *reference,
+                             const struct transfer_record *record, struct error *error) {
+    return enqueue(db, kind, reference, record, build_payload(record), error);
+}
+
+bool transfer_record_enqueue_noticed(struct app_db *db, const char *kind, const char *reference,
+                                     const struct transfer_record *record, struct error *error) {
+    json_t *payload = build_payload(record);
+    json_build_set(payload, "noticed", json_integer(transfer_record_get_payment(record)));
+    return enqueue(db, kind, reference, record, payload, error);
+}
+
 /* ---- after a restore, or in a new installation ---- */
+
+bool transfer_record_add_lost_notice(struct app_db *db, const char *reference, long payment, struct error *error) {
+    struct buf run = BUF_INIT;
+    const char *payee = NULL;
+    bool is_ok = split(reference, &run, &payee, error);
+    const char *const values[] = {buf_text(&run), payee, LOG_N(payment)};
+    is_ok = is_ok && app_job_query(db, cli_query("appdb/transfer_notice_lost"), values, 3, NULL, error) &&
+            app_job_query(db, cli_query("appdb/transfer_noticed"), values, 2, NULL, error);
+    buf_release(&run);
+    return is_ok;
+}
 
 /* A login that may not create a table can still use one. */
 static bool require_table(struct app_db *db, const char *name, const char *query, struct error *error) {

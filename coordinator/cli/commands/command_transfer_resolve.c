@@ -337,7 +337,7 @@ static enum cli_exit record_return(struct cli *cli, struct verdict *verdict) {
     const struct transfer_notice notice = {verdict->reference, buf_text(&record->payment), receipt,
                                            verdict->reason,    buf_text(&verdict->who),    verdict->type->to};
     if (!transfer_record_add_notice(verdict->db, &notice, &error) ||
-        !transfer_record_enqueue(verdict->db, verdict->kind, verdict->reference, record, &error))
+        !transfer_record_enqueue_noticed(verdict->db, verdict->kind, verdict->reference, record, &error))
         return fail_in_record(cli, &error);
     cli_note(cli, "recorded; a worker books the return, and 'leasectl stuck' then lists the transfer as returned");
     bool is_listed = item_is(verdict, "undecided") || item_is(verdict, "failed");

@@ -185,8 +185,8 @@ static void tell_of_transfers(const struct restore *restore) {
                  "may have been paid by then waits for a person, unless the Sender's find sees the payment",
                  clock_format(find_gap_end(restore), until));
     cli_note(cli,
-             "notices of returns since %s may be lost: have the bank repeat them, or record each with 'leasectl "
-             "transfer resolve --returned'",
+             "a notice of a return that was stored after %s while no forwarder ran is lost: have the bank repeat it, "
+             "or record it with 'leasectl transfer resolve --returned'",
              since);
 }
 

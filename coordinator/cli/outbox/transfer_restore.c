@@ -24,6 +24,7 @@ enum {
     UPHELD,
     IS_SENT,
     IS_STOPPED,
+    HAS_OPEN_NOTICE,
     COLUMNS
 };
 
@@ -143,7 +144,8 @@ static bool write_records(struct transfer_restore *restore, struct transfer *tra
     return is_ok;
 }
 
-/* Each payment before the present one has had a notice of its return. */
+/* Each payment before the present one has had a notice of its return. The present one may have a notice that no Sender
+ * had read. */
 static bool write_notices(struct app_db *db, const struct transfer *transfer, struct error *error) {
     for (long payment = 1; payment < transfer->payment; payment++) {
         char listed[32];
@@ -161,7 +163,8 @@ static bool write_notices(struct app_db *db, const struct transfer *transfer, st
             !transfer_record_uphold(db, notice.reference, payment, error))
             return false;
     }
-    return true;
+    return !copy_is(transfer, HAS_OPEN_NOTICE, "1") ||
+           transfer_record_add_lost_notice(db, transfer->copy[NAME], transfer->payment, error);
 }
 
 /* A payment is booked as soon as its period's output is there, even if a late change holds up the release. */

@@ -75,6 +75,41 @@ def test_restore__pays_nobody_again_although_the_bank_has_forgotten_its_keys(mon
     month.ctl("recover", "--plan").check(YES)
 
 
+@pytest.mark.default_for("postgresql-django")
+def test_restore__lists_a_return_whose_notice_no_worker_had_read(month):
+    def name(payee):
+        return f"{month.kind}/{month.run}/{payee}"
+
+    def give_back(payee):
+        reference = f"{month.run}/{payee}"
+        month.payer.notice(month.kind, reference, month.bank.give_back(reference))
+
+    month.earn(PAYEES | {"di": 4})
+    assert month.compute() == "finished" and month.release() == "finished"
+    month.payer.work(month.kind, "yes")
+    month.await_counts(sent=4)
+    eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
+    month.payer.stop()
+    give_back("di")
+    dump = month.app.dump()
+    give_back("ann")
+    month.ctl("transfer", "resolve", name("bo"), "--returned", *WHO).check(YES)
+    ready = "SELECT count(*) FROM lease.leases WHERE kind = %s AND state = 'ready'"
+    eventually(lambda: month.place.database.value(ready, [month.kind]) == 3, 60)
+
+    month.app.forwarding.kill()
+    month.app.load(dump)
+    month.ctl("recover", *WHO).check(NO)
+    month.app.forwarding = month.app.forwarder(month.place)
+    month.ctl("recover", *WHO)
+    month.payer.work(month.kind, "yes")
+    month.await_counts(sent=1, undecided=2, returned=1)
+    month.ctl("transfer", "resolve", name("ann"), "--returned", *WHO).check(YES)
+    month.ctl("transfer", "resolve", name("bo"), "--sent", *WHO).check(YES)
+    month.await_counts(sent=2, returned=2)
+    assert month.received() == {"ann": [1], "bo": [2], "cy": [3], "di": [4]}
+
+
 def test_copy__releases_nothing_and_sends_nothing(month, request, tmp_path):
     month.earn(PAYEES)
     assert month.release() == "not_ready" and month.compute() == "finished"

@@ -36,8 +36,10 @@ def record(driver: Any, enqueue: Callable[[str, Json], None], reference: str | N
         payment = _choose_payment(stored.row, transfers.read_notices(key), notice_id, named_payment)
         if payment is not None:
             amount = stored.due if stored.due and Decimal(stored.due) != 0 else stored.row.amount
+            # The coordinator keeps `noticed` for a restore.
+            payload = {**names.payload_of(amount, seal, stored.row.currency), "noticed": payment}
             # The outbox comes before the record, because a Sender locks them in this order.
-            enqueue(f"{run}/{key}", names.payload_of(amount, seal, stored.row.currency))
+            enqueue(f"{run}/{key}", payload)
             transfers.add_notice(key, payment, notice_id, reason_of(reason)[:DETAIL_CHARACTERS] if reason else "")
         return
     raise ValueError(messages.RETURN_OF_UNKNOWN(repr(reference[:300])))

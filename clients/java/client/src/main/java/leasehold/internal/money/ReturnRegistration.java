@@ -30,7 +30,7 @@ public record ReturnRegistration(Connection connection, Outbox outbox, TransferT
         if (isRepeated) {
             return;
         }
-        enqueue(named); // The outbox comes before the record, because a Sender locks them in this order.
+        enqueue(named, payment); // The outbox comes before the record, because a Sender locks them in this order.
         var notice = new ReturnNotice(payment, receipt, shorten(reason), false, TransferState.RETURNED);
         tables.addNotice(connection, named.run, named.key, notice);
     }
@@ -68,10 +68,11 @@ public record ReturnRegistration(Connection connection, Outbox outbox, TransferT
         return payment;
     }
 
-    private void enqueue(NamedPayment named) throws SQLException {
+    /** The coordinator keeps the member {@code noticed} for a restore. */
+    private void enqueue(NamedPayment named, int payment) throws SQLException {
         TransferRow row = named.stored.row();
         String amount = named.stored.isAnythingDue() ? named.stored.due() : row.amount();
-        JsonNode payload = TransferNames.payloadOf(amount, named.seal, row.currency());
+        JsonNode payload = TransferNames.payloadOf(amount, named.seal, row.currency()).put("noticed", payment);
         outbox.enqueue(connection, named.run + "/" + named.key, payload, Duration.ZERO);
     }
 
