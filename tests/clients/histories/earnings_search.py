@@ -147,7 +147,12 @@ class EarningsSearch:
         assert self.shop.fire_timer() is None
         self.paymaster.reconcile(self.months)
         self.timer()
-        said = self.shop.recover()
+        for _ in range(ADVICE_ROUNDS_MAX):
+            said = self.shop.recover()
+            if "If it waits, 'leasectl stuck' says why" not in said:
+                break
+            self.correct()
+            self.pay()
         assert "done: " in said, said
 
     # ---- the paymaster ----
