@@ -45,6 +45,27 @@ def test_start__fails_for_a_store_that_cannot_move(tmp_path):
         site.deleter._start("files", None)
 
 
+def test_start__outlasts_a_store_that_throttles(tmp_path, caplog):
+    class BusyStore(leasehold.FolderStore):
+        is_busy = True
+
+        def move(self, source, target):
+            if self.is_busy:
+                raise OSError("slow down")
+            super().move(source, target)
+
+    site = FileSite(tmp_path, kit=None)
+    site.use_store(store := BusyStore(site.root))
+    site.put("a")
+    site.use("a")
+    site.deleter._start("files", None)
+    assert "slow down" in caplog.text
+    store.is_busy = False
+    caplog.clear()
+    site.deleter._start("files", None)
+    assert "store_unfit" not in caplog.text
+
+
 def test_purge__spares_a_file_that_an_undeclared_column_names(posts):
     forgotten = []
     posts.deleter = posts.new_deleter(forget=lambda _, keys: forgotten.extend(keys))

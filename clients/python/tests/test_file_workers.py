@@ -256,7 +256,7 @@ def test_start__accepts_a_store_without_probes_and_a_check_for_asyncio(tmp_path,
     assert caplog.messages == []
 
 
-def test_start__fails_for_a_store_that_only_pretends_to_bring_a_file_back(tmp_path):
+def test_start__reports_a_store_that_only_pretends_to_bring_a_file_back(tmp_path, caplog):
     class OneWayStore(leasehold.FolderStore):
         def move(self, source, target):
             if target.startswith(".quarantine/"):
@@ -266,6 +266,6 @@ def test_start__fails_for_a_store_that_only_pretends_to_bring_a_file_back(tmp_pa
     site.use_store(OneWayStore(site.root))
     site.put("a")
     site.use("a")
-    with pytest.raises(leasehold.LeaseError, match="cannot bring back a probe"):
-        site.deleter._start("files", None)
+    site.deleter._start("files", None)
+    assert "cannot bring back a probe" in caplog.text
     assert site.files() == ["a"]

@@ -129,7 +129,7 @@ class Deleter:
         try:
             self._engine.check_store(kind, [])
         except StoreCheckFailed as fault:
-            if fault.finding == "store_unfit":
+            if isinstance(fault.__cause__, NotImplementedError):
                 raise
             log.error("%s: %s", kind, fault)
         except KafkaException as slow:  # A busy host's first lookup is slow. The worker explains an outage.

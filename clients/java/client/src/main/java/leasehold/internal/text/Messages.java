@@ -103,7 +103,7 @@ public interface Messages {
     Message STORE_FOREIGN = new Message("wrong_store", "no file is deleted, because the store belongs to another database or Leasehold installation. Give a copy for staging a store of its own. If this is the store's rightful owner, as after a move or a restore, {0}");
     Message STORE_UNCLAIMED = new Message("wrong_store", "no file is deleted, because this database was loaded from a dump, and the store may be the original's. Give a copy for staging a store of its own. If this is the store's rightful owner, as after a move or a restore, {0}");
     Message STORE_UNMARKED = new Message("wrong_store", "the store cannot record its owner, so a snapshot of this database could delete its files: {0}");
-    Message STORE_UNFIT = new Message("store_unfit", "no file is deleted, because the store cannot {0} a probe, as the quarantine needs: {1}. To delete for good without a quarantine, add {2}");
+    Message STORE_UNFIT = new Message("store_unfit", "no file is deleted, because the store cannot {0} a probe, as the quarantine needs: {1}. An outage ends by itself. If the store can never do that, delete for good without a quarantine: add {2}");
     Message PROBE_REFUSED = new Message("store_unfit", "the quarantine is untested, because the store has refused a probe: {0}");
     Message QUARANTINE_GUESSABLE = new Message("store_unfit", "the store does not create or list folders in the quarantine, so a deleted file lies at .quarantine/KEY, where anybody can guess it: make the store do both, or make sure that nothing serves that folder");
     Message STORE_DOWN = new Message("store_down", "the store has failed for {0} files in a row, so the bundle waits: {1}");
