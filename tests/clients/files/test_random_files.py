@@ -302,6 +302,9 @@ class ArchiveStorm(Storm):
                 forwarder.kill()
             self.site.app.load(dump)
             ran = {row["key"] for row in self.outbox("restored") if row["fate"] != "cancelled"}
+            throttled, self.throttled = self.throttled, 0
+            self.site.run_page_command("claim")
+            self.throttled = throttled
             objects = self.site.objects().keys()
             for key in files - objects:
                 assert self.site.key_prefix + key in ran

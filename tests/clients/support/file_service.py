@@ -205,7 +205,7 @@ class Archive(PrintedApplication):
 
     def run_page_command(self, words, **environment):
         """The manual's command line that has these words. Returns its findings."""
-        pages = ("cleanup-operations.md", f"cleanup-{self.framework.__name__}.md")
+        pages = ("cleanup-operations.md", f"cleanup-{self.framework.__name__}.md", "cleanup.md")
         start = "python manage.py " if self.framework is django else "java -jar app.jar "
         lines = [line for page in pages for text in named_blocks(page).values() for line in text.splitlines()]
         line = next(line for line in lines if line.startswith(start) and words in line)
