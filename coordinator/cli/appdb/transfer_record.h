@@ -85,8 +85,8 @@ bool transfer_record_enqueue(struct app_db *db, const char *kind, const char *re
 bool transfer_record_enqueue_noticed(struct app_db *db, const char *kind, const char *reference,
                                      const struct transfer_record *record, struct error *error) MUST_USE;
 /* Lets a Sender list that payment as disputed, unless this database has a notice of its return. */
-bool transfer_record_add_lost_notice(struct app_db *db, const char *reference, long payment,
-                                     struct error *error) MUST_USE;
+bool transfer_record_add_lost_notice(struct app_db *db, const char *reference, long payment, struct error *error)
+    MUST_USE;
 
 /* ---- after a restore, or in a new installation ---- */
 
