@@ -90,6 +90,16 @@ void kafka_reader_free(struct kafka_reader *reader) {
     kafka_client_end(&reader->client);
 }
 
+/* librdkafka discards the records of an assignment that has ended, but not its errors. It can also report one offset as out of range
+ * several times, so even a caller that has read its error may have left some. */
+static void reader_drop_queued(struct kafka_reader *reader) {
+    for (size_t left = rd_kafka_queue_length(reader->queue); left > 0; left--) {
+        rd_kafka_message_t *record = rd_kafka_consumer_poll(reader->client.handle, 0);
+        if (record)
+            rd_kafka_message_destroy(record);
+    }
+}
+
 /* librdkafka (2.0.2 as 2.15) aborts the process (assertion `rktp_started`) when a partition is taken away a second time before its
  * first stop was reported. Its main thread serves calls, stops and reports in one queue: after a call that takes all away, and
  * another one, the stops were reported. So an assignment is two calls; one that replaces another is not. */
@@ -99,6 +109,7 @@ bool kafka_reader_assign(struct kafka_reader *reader, const struct kafka_partiti
     reader->was_assigned = true;
     rd_kafka_topic_partition_list_t *list = kafka_partition_list(partitions, count);
     rd_kafka_resp_err_t code = rd_kafka_assign(reader->client.handle, NULL);
+    reader_drop_queued(reader);
     if (!code && count > 0)
         code = rd_kafka_assign(reader->client.handle, list);
     rd_kafka_topic_partition_list_destroy(list);

@@ -60,6 +60,8 @@ static void take_record(struct intake *intake, enum kafka_read read, const struc
     intake->comparing--;
     if (read == KAFKA_READ_PARTITION_ERROR && strcmp(error->code, "kafka_offset_out_of_range") != 0)
         return;
+    if (read == KAFKA_READ_PARTITION_ERROR && message->offset != partition->known.offset) /* It answers an earlier look. */
+        return;
     if (read == KAFKA_READ_END && message->offset <= partition->known.offset) /* a new leader may not tell of it yet */
         return;
     if (is_same_log(partition, read, message))
