@@ -85,6 +85,17 @@ def test_lenient_collation__keeps_a_file_without_naming_a_row(site):
     assert site.fate("a") == ("kept", None)
 
 
+def test_lenient_collation__does_not_end_the_doubt_about_a_renamed_row(site):
+    with site.connect() as connection:
+        connection.execute("CREATE TABLE scan (file text COLLATE NOCASE)")
+        connection.execute("INSERT INTO scan VALUES ('OLD'), ('new')")
+    site.deleter = site.new_deleter(leasehold.Columns("scan.file"))
+    site.put("old", "OLD")
+    site.rename("old", "new")
+    site.delete("old")
+    assert site.report()["old"].endswith("[successor_missing]")
+
+
 def test_text__keeps_the_whole_names_in_it_and_is_no_name_itself(site, caplog):
     warn_once.cache_clear()
     site.put("scan (1)", "can (1)")

@@ -60,6 +60,17 @@ class FileColumnsTest extends FileFixture {
     }
 
     @Test
+    void aLenientCollationDoesNotEndTheDoubtAboutARenamedRow() throws Exception {
+        site.execute("ALTER TABLE document ALTER file varchar_ignorecase(99)");
+        site.useAll("OLD new");
+        site.put("old OLD");
+        site.rename("old", "new");
+        site.enqueue("old");
+        assertEquals("finished", site.work("old"));
+        assertContains("[successor_missing]", site.report().get("old"));
+    }
+
+    @Test
     void aColumnThatCannotBeReadIsNeverTakenForEmpty() throws Exception {
         var misspelled = new FileColumns().holding("document.flie");
         assertThrows(SQLException.class, () -> site.findUsed(misspelled, List.of("a")));
