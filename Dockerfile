@@ -8,12 +8,14 @@
 #   docker run --rm leasehold:local leasectl --help
 
 # Debian 13, because Debian 12's librdkafka supports neither SCRAM against Kafka 4 nor OAuth (OIDC).
-FROM debian:trixie-slim AS builder
+FROM gcc:16-trixie AS builder
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-      gcc libc6-dev cmake make pkg-config \
+      pipx make pkg-config \
       libpq-dev libmariadb-dev librdkafka-dev libjansson-dev libinih-dev libcsv-dev libutf8proc-dev libmicrohttpd-dev libcurl4-openssl-dev libssl-dev uthash-dev zlib1g-dev \
  && rm -rf /var/lib/apt/lists/*
+# Debian's CMake is too old.
+RUN pipx install --global cmake==4.4.5
 WORKDIR /source
 COPY . .
 # No crash points: those are for tests. Two jobs, since a laptop that builds this also runs other things.

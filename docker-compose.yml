@@ -167,7 +167,7 @@ services:
   kafka:
     <<: *contained
     # Its root file system stays writable: the image writes its configuration into it at each start.
-    image: apache/kafka:4.1.1
+    image: apache/kafka:4.4.0
     environment:
       CLUSTER_ID: bGVhc2Vob2xkLWNvbXBvcw
       KAFKA_NODE_ID: 1

@@ -1,8 +1,9 @@
 # The programs in python/, and kcat, for the profiles of docker-compose.yml.
-FROM debian:bookworm-slim
+FROM python:3.15-slim-trixie
 RUN apt-get update \
- && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends python3-confluent-kafka kcat \
- && rm -rf /var/lib/apt/lists/*
+ && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends kcat \
+ && rm -rf /var/lib/apt/lists/* \
+ && pip install --no-cache-dir confluent-kafka==2.16.2
 COPY clients/python/src/leasehold /examples/leasehold
 COPY examples/python/*.py /examples/
 # COPY keeps the checkout's modes, which a umask may have closed to other users.

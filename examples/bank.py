@@ -59,7 +59,7 @@ def parse_order(body: bytes) -> dict[str, Any] | None:
     try:
         given = json.loads(body)
         order = {field: given[field] for field in FIELDS}
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return None
     return order if isinstance(order["account"], str) and isinstance(order["reference"], str) else None
 

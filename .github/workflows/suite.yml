@@ -20,7 +20,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ inputs.minutes }}
     container:
-      image: debian:12
+      image: gcc:16-trixie
       # The slow suites create network namespaces, mount small disks and start a container engine. That engine
       # cannot keep its images on the container's own overlay, so the cache is a volume.
       options: --init --shm-size 2g ${{ inputs.suite != 'default' && '--privileged' || '' }}
@@ -43,6 +43,24 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: examples/go/go.mod
+          cache: false
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
+      - run: pip install cmake==4.4.5
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # Only downloads are kept. The tests also install our Java client into Maven's repository, so that is left out.
       - uses: actions/cache@v5

@@ -23,7 +23,7 @@ describe(library liblease-worker0 libs "C library for Leasehold workers"
 describe(development liblease-worker-dev libdevel "C library for Leasehold workers: header and static library"
   "Includes pkg-config and CMake files, and liblease-gate: the topic gate and the results reader.")
 describe(audit leasehold-audit database "leases for work that must not be done twice: the audit"
-  "lease-audit checks the invariants against the topics and the database. It needs Java 17 or later.")
+  "lease-audit checks the invariants against the topics and the database. It needs Java 25 or later.")
 
 add_custom_command(OUTPUT changelog.gz DEPENDS ${PROJECT_SOURCE_DIR}/CHANGELOG.md
   COMMAND sh -c "gzip -9n <${PROJECT_SOURCE_DIR}/CHANGELOG.md >changelog.gz" VERBATIM)
@@ -83,7 +83,7 @@ set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SHLIBDEPS OFF)
 set(CPACK_DEBIAN_AUDIT_PACKAGE_SHLIBDEPS OFF)
 # Only recommended, because Java is often installed without a package.
-set(CPACK_DEBIAN_AUDIT_PACKAGE_RECOMMENDS "default-jre-headless | java17-runtime-headless")
+set(CPACK_DEBIAN_AUDIT_PACKAGE_RECOMMENDS "java25-runtime-headless")
 set(CPACK_DEBIAN_COORDINATOR_PACKAGE_DEPENDS adduser)
 set(CPACK_DEBIAN_COORDINATOR_PACKAGE_RECOMMENDS "leasehold-tools (= ${PROJECT_VERSION})")
 set(CPACK_DEBIAN_WORKER_PACKAGE_DEPENDS adduser)

@@ -124,8 +124,8 @@ def test_missing_packages__are_named_in_one_line_to_who_is_not_root(tmp_path):
     said = run_dev(tmp_path, "build", dpkg_query="exit 1", id="echo 1000", sudo='exec "$@"')
     assert said.returncode == 69
     line = said.stdout.splitlines()[-1]
-    assert line.startswith(f"sudo {ROOT}/dev install ") and "librdkafka-dev" in line and "python3-confluent-kafka" in line
-    assert "libpq-dev" in line and "maven" not in line, "a program that is there needs no package"
+    assert line.startswith(f"sudo {ROOT}/dev install ") and "librdkafka-dev" in line
+    assert "libpq-dev" in line and "pkg-config" not in line, "a program that is there needs no package"
     said = run_dev(tmp_path, *line.split()[2:], "no-such-package", dpkg_query="exit 1", id="echo 1000")
     assert said.returncode == 69 and "no-such-package" in said.stderr
 
@@ -138,8 +138,8 @@ def test_running_the_system__needs_no_package_of_the_tests(tmp_path, command):
         (tmp_path / "programs" / name).symlink_to(shutil.which(name))
     said = subprocess.run([tmp_path / "dev", command], env=environment | {"PATH": str(tmp_path / "programs")}, capture_output=True, text=True, timeout=60)
     named = set(said.stdout.split())
-    assert said.returncode == 69 and {"maven", "librdkafka-dev"} <= named
-    assert not named & {"prometheus", "spin", "zsh", "fish", "libcmocka-dev", "python3-pytest", "g++"}
+    assert said.returncode == 69 and {"ninja-build", "librdkafka-dev"} <= named
+    assert not named & {"prometheus", "spin", "zsh", "fish", "libcmocka-dev"}
 
 
 def test_without_dpkg__the_tools_themselves_are_looked_for(tmp_path):
@@ -147,16 +147,24 @@ def test_without_dpkg__the_tools_themselves_are_looked_for(tmp_path):
     folder = tmp_path / "bin"
     folder.mkdir()
     for path in [*pathlib.Path("/usr/bin").iterdir(), *pathlib.Path(program_folder()).glob("postgres"), *pathlib.Path("/usr/sbin").iterdir()]:
-        if not path.name.startswith(("dpkg", "apt", "cmake")) and not (folder / path.name).is_symlink():
+        if not path.name.startswith(("dpkg", "apt", "ninja")) and not (folder / path.name).is_symlink():
             (folder / path.name).symlink_to(path)
 
     def build():
         return subprocess.run([tmp_path / "dev", "build"], env={"PATH": str(folder)}, capture_output=True, text=True, timeout=60)
 
     said = build()
-    assert said.returncode == 69 and said.stderr.endswith("packages: cmake\n")
-    (folder / "cmake").symlink_to("/usr/bin/true")
-    assert build().returncode == 0
+    assert said.returncode == 69 and said.stderr.endswith("packages: ninja-build\n")
+    (folder / "ninja").symlink_to("/usr/bin/true")
+    assert "packages" not in build().stderr
+
+
+def test_old_toolchains__are_named_with_the_versions_needed(tmp_path):
+    versions = {"cc": "cc (Debian 12.2.0-14) 12.2.0", "cmake": "cmake version 4.10.1", "javac": "javac 25", "mvn": "Apache Maven 3.9.16"}
+    said = run_dev(tmp_path, "build", **{name: f"echo '{text}'" for name, text in versions.items()})
+    assert said.returncode == 69
+    assert said.stderr.splitlines() == ["dev: cc must be version 16 or later, but PATH has 12.2.0",
+                                        "dev: mvn must be version 3.10 or later, but PATH has 3.9.16"]
 
 
 @pytest.mark.parametrize("ci, code", [("", 0), ("true", 1)])

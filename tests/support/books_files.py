@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The books of the file server: did every cleanup come out as if one careful worker had done each item once?
 
 Reads the topics, the file server's database and the disk, and asks no worker. Every look is one pass: time and memory grow with

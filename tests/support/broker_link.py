@@ -2,6 +2,7 @@
 import os
 import socket
 import struct
+import sys
 import threading
 
 from apart import pump
@@ -24,7 +25,7 @@ class BrokerLink:
     def prefix(self):
         """What to put before a command, so that it reaches the broker through here only."""
         apart = os.path.join(os.path.dirname(os.path.abspath(__file__)), "apart.py")
-        return ["unshare", "--net", "/usr/bin/python3", "-B", apart, str(self.broker[1]), self.path]
+        return ["unshare", "--net", sys.executable, "-B", apart, str(self.broker[1]), self.path]
 
     def _serve(self):
         while True:

@@ -63,9 +63,9 @@ def sane_programs(reports):
     reports.assert_none()
 
 
-def folder_of(request, build, name_for_session="session"):
+def folder_of(request, build, name_for_session="session", variant=""):
     """A folder for logs and files of one test (or of one file of tests), in the build folder. It stays for a look afterwards."""
-    path = pathlib.Path(build) / "test-files" / re.sub(r"[^A-Za-z0-9_.-]+", "_", request.node.nodeid.split("/")[-1] or name_for_session)
+    path = pathlib.Path(build) / "test-files" / re.sub(r"[^A-Za-z0-9_.-]+", "_", request.node.nodeid.split("/")[-1] or name_for_session) / variant
     shutil.rmtree(path, ignore_errors=True)
     path.mkdir(parents=True)
     return path

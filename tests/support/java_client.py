@@ -7,12 +7,12 @@ import psycopg2.extensions
 
 from cache import cached
 from kafka import JVM_QUICK, jars
-from processes import run
+from processes import find_program, run
 
 ROOT = Path(__file__).resolve().parents[2]
 SOURCES = "clients/java/client/src/main/java"
 LIBRARIES = ("kafka-clients", "jackson-core", "jackson-databind", "jackson-annotations", "slf4j-api", "lz4-java")
-JAVA = ["env", "LC_ALL=C.UTF-8", "java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
+JAVA = ["env", "LC_ALL=C.UTF-8", find_program("java"), "-Xmx256m", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
 
 
 def classpath(*programs: Path, root: Path = ROOT) -> str:

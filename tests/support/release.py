@@ -106,7 +106,7 @@ def benchmark_build(commit: str = LATEST) -> Path:
     return cached(f"release-{commit[:7]}-benchmark", fill)
 
 
-def view_of(place: "Place", commit: str = V0_1_0) -> "Place":
+def view_of(place: Place, commit: str = V0_1_0) -> Place:
     """`place` with the released programs. Closing `place` also ends the coordinators started through the view."""
     view = copy.copy(place)
     view.build = str(build(commit))

@@ -5,6 +5,7 @@ import pathlib
 import re
 
 import jsonschema
+import referencing.jsonschema
 
 FOLDER = pathlib.Path(__file__).resolve().parents[2] / "schemas"
 
@@ -36,6 +37,12 @@ DRAFTS = {name: jsonschema.validators.extend(base, {"pattern": _ecma_pattern, "u
           for name, base in (("draft-07", jsonschema.Draft7Validator), ("2020-12", jsonschema.Draft202012Validator))}
 
 
+def registry_of(documents):
+    """Resolves the references to these schemas, which are given by their addresses."""
+    resources = [(address, referencing.jsonschema.DRAFT7.create_resource(document)) for address, document in documents.items()]
+    return referencing.Registry().with_resources(resources).crawl()
+
+
 class Schemas:
     """Validators of both drafts for each file; they must always agree."""
 
@@ -43,10 +50,8 @@ class Schemas:
         # Without their $schema: it would make the library go on with its own validator behind a reference.
         self.documents = {name: {word: part for word, part in document.items() if word != "$schema"}
                           for name, document in load_schemas().items()}
-        base = FOLDER.as_uri() + "/"
-        store = {base + name: document for name, document in self.documents.items()}
-        self.validators = {name: [draft(document, resolver=jsonschema.RefResolver(base + name, document, store=store))
-                                  for draft in DRAFTS.values()]
+        registry = registry_of(self.documents)
+        self.validators = {name: [draft(document, registry=registry) for draft in DRAFTS.values()]
                            for name, document in self.documents.items()}
 
     def error(self, name, instance):

@@ -17,7 +17,7 @@ int main(void) {
 """
 SAYS = "options\n"
 CMAKE = """
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(stranger C CXX)
 find_package(lease-worker 0.1 REQUIRED)
 add_executable(shared program.c)

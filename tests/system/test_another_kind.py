@@ -5,7 +5,7 @@ import json
 import jsonschema
 
 from leasectl import Leasectl, USAGE, small_topics
-from schemas import FOLDER, Schemas
+from schemas import FOLDER, Schemas, registry_of
 from stage import Stage
 
 KIND, STEPS = "price-list", ["frozen", "copied", "switched"]
@@ -30,9 +30,7 @@ def validator(path):
     documents = Schemas().documents
     with open(path, encoding="utf-8") as file:
         schema = {word: part for word, part in json.load(file).items() if word != "$schema"}
-    base = FOLDER.as_uri() + "/"
-    store = {base + name: document for name, document in documents.items()}
-    return jsonschema.Draft7Validator(schema, resolver=jsonschema.RefResolver(base + "kind.json", schema, store=store))
+    return jsonschema.Draft7Validator(schema, registry=registry_of(documents))
 
 
 class Story(Stage):

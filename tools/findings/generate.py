@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Writes everything that is made from the catalogue in findings/."""
 
 import json

@@ -1,7 +1,5 @@
 """What `dev up` does for an application whose database outlives it: continues its fences, and applies its file."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import json

@@ -89,7 +89,7 @@ class Story:
         for path in self.shop.files.rglob("*"):
             try:
                 found += [path.relative_to(self.shop.files)] * (path.read_bytes() == content)
-            except (IsADirectoryError, FileNotFoundError):  # a worker may move it meanwhile
+            except IsADirectoryError, FileNotFoundError:  # a worker may move it meanwhile
                 continue
         return found
 

@@ -88,7 +88,7 @@ class MysqlServer:
             *self.options,
         ]
 
-    def start(self) -> "MysqlServer":
+    def start(self) -> MysqlServer:
         if not (self.folder / "data").exists():
             shutil.copytree(initial_data(self.flavor), self.folder / "data")
             self.folder.chmod(0o700)
@@ -128,7 +128,7 @@ class MysqlServer:
         with contextlib.closing(self.connect()) as connection:
             return rows_of(connection, sql, parameters)
 
-    def create_database(self, prefix: str = "app") -> "MysqlDatabase":
+    def create_database(self, prefix: str = "app") -> MysqlDatabase:
         name = f"{prefix}_{secrets.token_hex(4)}"
         self.query(f"CREATE DATABASE `{name}` CHARACTER SET utf8mb4")
         return MysqlDatabase(self, name)

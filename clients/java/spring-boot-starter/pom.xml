@@ -10,8 +10,8 @@
   <description>Leasehold for Spring Boot 3 and 4</description>
   <properties>
     <module.name>leasehold.spring.boot.starter</module.name>
-    <batch6.version>6.1.0</batch6.version>
-    <boot4.version>4.2.0</boot4.version>
+    <batch6.version>6.1.1</batch6.version>
+    <boot4.version>4.2.1</boot4.version>
     <and>${path.separator}${project.build.directory}/dependency/</and>
   </properties>
   <dependencyManagement>
@@ -67,7 +67,7 @@
     <dependency>
       <groupId>tools.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
-      <version>3.1.8</version>
+      <version>3.3.1</version>
       <optional>true</optional>
     </dependency>
     <dependency>
@@ -88,7 +88,7 @@
     <dependency>
       <groupId>org.mybatis</groupId>
       <artifactId>mybatis</artifactId>
-      <version>3.5.19</version>
+      <version>3.6.0</version>
       <optional>true</optional>
     </dependency>
     <dependency>
@@ -100,7 +100,7 @@
     <dependency>
       <groupId>software.amazon.awssdk</groupId>
       <artifactId>s3</artifactId>
-      <version>2.31.78</version>
+      <version>2.61.10</version>
       <optional>true</optional>
       <exclusions>
         <exclusion>
@@ -134,7 +134,7 @@
       <!-- Maven resolves one version of an artifact, so Spring Boot 4's jars are added to the compiler's class path. -->
       <plugin>
         <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.8.1</version>
+        <version>3.11.0</version>
         <executions>
           <execution>
             <phase>generate-sources</phase>

@@ -19,7 +19,7 @@ RATES = "SELECT amount FROM advance"
 class Shop:
     def __init__(self, payroll):
         self.payroll, self.name, self.version, self.build = payroll, "pay", 2, 0
-        self.now, self.first, self.last_call = datetime.datetime(2026, 7, 1, tzinfo=datetime.timezone.utc), None, None
+        self.now, self.first, self.last_call = datetime.datetime(2026, 7, 1, tzinfo=datetime.UTC), None, None
         self.options = set()
         payroll.kit._backend.basis = None  # The watched queries really run.
         self.sale()

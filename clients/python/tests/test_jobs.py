@@ -75,7 +75,7 @@ def test_attempt_with_a_successor__commits_no_chunk(payroll):
 
 
 def test_calendar__settles_each_period_oldest_first(payroll):
-    payroll.kit.set_time(datetime.datetime(2026, 9, 1, tzinfo=datetime.timezone.utc))
+    payroll.kit.set_time(datetime.datetime(2026, 9, 1, tzinfo=datetime.UTC))
     payroll.crash_at(1, period=MONTHS)
     assert payroll.query("SELECT period FROM payout") == [[JUNE]]
     assert payroll.settle(period=MONTHS, ready=lambda chunk: chunk.period != "2026-07") == "NOT_READY"
@@ -87,7 +87,7 @@ def test_calendar__settles_each_period_oldest_first(payroll):
 
 
 def test_calendar__with_a_mistyped_first_period_pays_nothing(payroll):
-    payroll.kit.set_time(datetime.datetime(2036, 9, 1, tzinfo=datetime.timezone.utc))
+    payroll.kit.set_time(datetime.datetime(2036, 9, 1, tzinfo=datetime.UTC))
     with pytest.raises(leasehold.LeaseError, match="would settle 123 periods"):
         payroll.settle(period=MONTHS)
     assert payroll.paid() == []

@@ -28,7 +28,7 @@ def test_release__takes_its_jobs_calendar_and_kind_and_leaves_no_period_out_unas
 
     with pytest.raises(leasehold.LeaseError, match="no calendar of a sealed job with that name"):
         release()
-    first = f"{datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(days=160):%Y-%m}"
+    first = f"{datetime.datetime.now(datetime.UTC) - datetime.timedelta(days=160):%Y-%m}"
     calendar = leasehold.Calendar("month", first=first, zone="UTC", catch_up=9, delay=62 * 86400)
     payroll.settle(period=calendar, kind="share-ratio", seal=leasehold.Seal(payee="payee", amount="amount"))
     sealed = [period for (period,) in payroll.query("SELECT DISTINCT period FROM payout ORDER BY 1")]

@@ -4,6 +4,7 @@ import contextlib
 import json
 import sqlite3
 import sys
+from datetime import datetime
 
 import pytest
 import sqlalchemy
@@ -78,7 +79,7 @@ def test_calendar(every, first, zone, hours, time, due, start, end):
     is_refused = due.startswith("refused")
     with pytest.raises(ValueError, match=due.split()[-1]) if is_refused else contextlib.nullcontext():
         calendar = leasehold.Calendar(every, first=first, zone=zone, delay=3600 * int(hours))
-        periods = list(map(calendar._period, range(calendar._count_due(leasehold._wire.parse_time(time)))))
+        periods = list(map(calendar._period, range(calendar._count_due(datetime.fromisoformat(time)))))
     if not is_refused:
         assert [one.name for one in periods] == words(due)
         assert [calendar._number(one.name) for one in periods] == list(range(len(periods)))
@@ -239,7 +240,7 @@ def test_ending(tmp_path, monkeypatch, options, events, end, sent):
                 {"return": run.check, "throw": lambda: 1 / 0, "fail": lambda: run.fail("no")}.get(
                     end, lambda: getattr(run, end)()
                 )()
-        except (leasehold.LeaseError, ZeroDivisionError):
+        except leasehold.LeaseError, ZeroDivisionError:
             has_raised = True
     assert endings == [sent]
     assert has_raised == (end == "throw" or (end in ("return", "finish") and sent != "finish"))

@@ -198,7 +198,7 @@ def test_find__is_told_when_the_lost_request_may_have_left(payroll):
     payroll.release()
     store_record(payroll, "begun old")
     payroll.send(find=lambda one: times.append(one.earliest_send))
-    assert (datetime.datetime.now(datetime.timezone.utc) - times[0]) // datetime.timedelta(hours=1) == 12
+    assert (datetime.datetime.now(datetime.UTC) - times[0]) // datetime.timedelta(hours=1) == 12
 
 
 def test_notice_with_another_id__lets_no_retry_pay(payroll):

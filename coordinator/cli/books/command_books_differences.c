@@ -72,8 +72,8 @@ static bool book(struct books *books, const char *const *parameters, struct erro
 static enum cli_exit compare(struct cli *cli, struct books *books) {
     const struct arguments *arguments = &cli->arguments;
     char now[TRANSFER_TIME_SIZE];
-    const char *parameters[PARAMETERS] = {buf_text(&books->run), buf_text(&books->job),
-                                          buf_text(&books->period), [TIME] = transfer_record_format_now(now)};
+    const char *parameters[PARAMETERS] = {buf_text(&books->run), buf_text(&books->job), buf_text(&books->period),
+                                          [TIME] = transfer_record_format_now(now)};
     bool wants_booking = arguments_has(arguments, "book");
     struct document *plan = NULL;
     struct error error;

@@ -247,12 +247,13 @@ static bool read_silence(const struct reader *reader, struct setup_section *sect
             checks[count++] = one->code;
     bool is_ok = type == NULL && !is_retired_check(code) ? refuse_unknown(reader, "check", code, checks, count)
                  : type != NULL && !type->is_check ? refuse(reader, "%s is no check, and cannot be silenced", code)
-                 : reason[0] == '\0'               ? refuse(reader, "give the reason for which %s is silenced", code)
-                                                   : section->entry_count < SETUP_ENTRIES_MAX ||
+                 : reason[0] == '\0' ? refuse(reader, "give the reason for which %s is silenced", code)
+                                     : section->entry_count < SETUP_ENTRIES_MAX ||
                                            refuse(reader, "the limit is %d values in a section", SETUP_ENTRIES_MAX);
     if (is_ok) {
         struct buf key = BUF_INIT;
         buf_appendf(&key, "%s%s%s", code, subject[0] != '\0' ? " " : "", subject);
+        /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): the analyzer does not see that refuse returns false. */
         section->entries[section->entry_count++] =
             (struct setup_entry){buf_take(&key, NULL), memory_copy_text(reason), reader->line};
     }
@@ -308,6 +309,7 @@ static bool read_text(const char *path, struct buf *text, struct error *error) {
         return error_set(error, ERROR_REJECT, "setup_file", "cannot read %s: %s", path, strerror(errno));
     buf_reserve(text, FILE_BYTES_MAX + 1);
     text->size = fread(text->data, 1, FILE_BYTES_MAX + 1, stream);
+    /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): fread returns no more than was reserved. */
     text->data[text->size] = '\0';
     const char *fault = ferror(stream)                     ? "cannot be read"
                         : text->size > FILE_BYTES_MAX      ? "is larger than 64 KiB"

@@ -1,5 +1,5 @@
 // The dialog for the actions on a lease, a kind or a filter, and for reading a payload. `renew` comes from console.js.
-/* global document, location, renew, sessionStorage */
+/* global document, location, renew */
 
 /** @type {Record<string, [string, string]>} Each action's label and effect. */
 const ACTIONS = {

@@ -1,5 +1,5 @@
 // Logs in with the form, or with a link that ends in #token=TOKEN. A browser sends no server that part of an address.
-/* global document, history, location, sessionStorage, window */
+/* global document, history, location, window */
 
 const form = document.getElementById("login");
 

@@ -11,7 +11,7 @@ from django.utils import timezone
 from leasehold.django import register
 
 
-def picture_name(seller: "Seller", filename: str) -> str:
+def picture_name(seller: Seller, filename: str) -> str:
     return f"pictures/{uuid4()}{PurePath(filename).suffix}"  # no name is ever used twice
 
 

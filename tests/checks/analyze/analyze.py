@@ -49,7 +49,8 @@ def gcc(path, arguments):
 
 def clang_tidy(path, arguments):
     # One file at a time: in a second one this version takes every va_list for uninitialized.
-    code, said = say(["clang-tidy", "--quiet", path, "--", *flags_of(arguments)])
+    # The analyzer does not know C23's va_start either.
+    code, said = say(["clang-tidy-22", "--quiet", path, "--", *flags_of(arguments), "-D__builtin_c23_va_start=__builtin_va_start"])
     return code, "\n".join(line for line in said.splitlines() if not line.endswith(("warnings generated.", "warning generated."))
                            and not line.startswith("Suppressed "))
 

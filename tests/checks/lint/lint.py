@@ -19,9 +19,11 @@ from processes import run
 
 HERE = Path(__file__).resolve().parent
 ROOT = release.ROOT
-# Debian 12 and 13 both package LLVM 19, so both give the same verdict.
-CLANG_FORMAT = ("clang-format-19", f"--style=file:{ROOT}/.clang-format")
-CLANG_TIDY = ("clang-tidy-19", "--quiet", f"--config-file={ROOT}/.clang-tidy", f"-p={ROOT}/build")
+# The version is fixed, so that every machine gives the same verdict.
+CLANG_FORMAT = ("clang-format-22", f"--style=file:{ROOT}/.clang-format")
+# The analyzer does not know C23's va_start, and would take every va_list for uninitialized.
+OLDER_VA_START = "--extra-arg=-D__builtin_c23_va_start=__builtin_va_start"
+CLANG_TIDY = ("clang-tidy-22", "--quiet", f"--config-file={ROOT}/.clang-tidy", f"-p={ROOT}/build", OLDER_VA_START)
 # Following calls takes nine tenths of clang-tidy's time, and a file of the latest release has passed that.
 SHALLOW = tuple(f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"))
 INCLUDE = re.compile(r'#\s*include ["<](?:[^">]*/)?([^">]+)')

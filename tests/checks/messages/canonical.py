@@ -59,7 +59,7 @@ def event(sent):
     if "data" not in whole and isinstance(whole.get("data_base64"), str):
         try:
             whole["data"] = strict_json.parse(base64.b64decode(whole.pop("data_base64"), validate=True) or b"{}")[0]
-        except (ValueError, strict_json.NotJson):
+        except ValueError, strict_json.NotJson:
             whole["data"] = "no JSON"
     if "data" in whole:
         whole["data"] = data(str(whole.get("type")).rpartition(".")[2], whole["data"])

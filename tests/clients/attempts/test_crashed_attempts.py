@@ -19,7 +19,7 @@ def test_retry__runs_only_if_nothing_can_have_committed(place, framework):
     unseen, enclosed, options = CRASHES[framework]
     names, clean = [f"{framework}-{at}" for at in range(len(unseen))], f"{framework}-clean"
     with Application(place, framework) as app:
-        for number in [*map(app.begin, names, unseen), app.begin(clean, enclosed, **options)]:
+        for number in [*map(app.begin, names, unseen, strict=True), app.begin(clean, enclosed, **options)]:
             app.process.wait_for("hangs", 120, number=number)
         app.process.kill()
         app.start()

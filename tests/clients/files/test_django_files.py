@@ -5,11 +5,11 @@ import json
 import os
 import re
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 
-import conda
 from applications import python
 from cache import cached
 from java_client import ROOT
@@ -19,7 +19,7 @@ from python_client import compiled_client
 from shops import shop_on
 
 PROJECT = Path(__file__).parent / "project"
-OTHER_DJANGOS = ["4.1.13", "4.2.30", "5.0.14", "5.1.15", "6.0.11", "6.1.3"]
+OTHER_DJANGOS = ["5.2.20", "6.0.11"]
 DRIVERS = ["confluent-kafka==2.16.2", "psycopg2-binary==2.9.13"]
 
 
@@ -32,17 +32,14 @@ def settings_of(shop):
 
 
 def python_with(django):
-    """Django 6 needs a newer Python than Debian's."""
-
     def install(folder):
-        newer = conda.environment("python-3.12", "python=3.12", alternative="leave this test out") / "bin/python"
-        run([newer, "-m", "venv", folder])
+        run([sys.executable, "-m", "venv", folder])
         run([folder / "bin/pip", "install", "--quiet", f"django=={django}", *DRIVERS])
 
     return [
         "env",
         f"PYTHONPATH={compiled_client()}",
-        cached(f"with-django-{django}", install) / "bin/python",
+        cached(f"with-django-{django}-{sys.implementation.cache_tag}", install) / "bin/python",
         "-B",
     ]
 
@@ -50,13 +47,13 @@ def python_with(django):
 def test_versions__are_those_that_the_system_check_accepts():
     source = (ROOT / "clients/python/src/leasehold/django/_checks.py").read_text(encoding="utf-8")
     accepted = set(ast.literal_eval(re.search("TESTED = (.*)", source)[1]))
-    assert accepted == {(5, 2), *(tuple(map(int, one.split(".")[:2])) for one in OTHER_DJANGOS)}
+    assert accepted == {(6, 1), *(tuple(map(int, one.split(".")[:2])) for one in OTHER_DJANGOS)}
 
 
 @pytest.mark.parametrize(
     ("server", "django"),
     [
-        *((server, "5.2") for server in ("postgresql", "mariadb", "mysql", "sqlite")),
+        *((server, "6.1") for server in ("postgresql", "mariadb", "mysql", "sqlite")),
         *(("postgresql", django) for django in OTHER_DJANGOS),
     ],
 )
@@ -73,7 +70,7 @@ def test_project(request, bare_place, tmp_path, server, django):
             "GUARD_SCRIPT": str(tmp_path / "guard.sql"),
         }
         command = [
-            *(python() if django == "5.2" else python_with(django)),
+            *(python() if django == "6.1" else python_with(django)),
             "-m",
             "django",
             "test",

@@ -1,8 +1,9 @@
 """The clients, installed outside the checkout, run the programs in their guides."""
 
+import sys
+
 import pytest
 
-import conda
 from java_client import JAVA
 from kafka import JVM_QUICK
 from maven import copy, mvn
@@ -27,12 +28,11 @@ def test_guides__need_at_most_ten_lines_for_a_run_and_a_worker():
     assert max(len(program.splitlines()) for program in programs) <= 10
 
 
-@pytest.mark.parametrize(("source", "version"), [("wheel", "3.10"), ("git", "3.14")])
-def test_python__runs_the_guide(place, source, version, tmp_path):
-    prefix = conda.environment(f"python-{version}", f"python={version}", alternative="leave this test out")
+@pytest.mark.parametrize("source", ["wheel", "git"])
+def test_python__runs_the_guide(place, source, tmp_path):
     clone, pip = tmp_path / "clone", tmp_path / "venv/bin/pip"
     package = copy("clients/python", clone)
-    run([prefix / "bin/python", "-m", "venv", tmp_path / "venv"])
+    run([sys.executable, "-m", "venv", tmp_path / "venv"])
     if source == "wheel":
         run([pip, "wheel", "--no-deps", package], cwd=tmp_path)
         (target,) = tmp_path.glob("*.whl")
@@ -60,7 +60,7 @@ def test_python__runs_the_guide(place, source, version, tmp_path):
 
 def test_java__runs_the_guide(installed_java_client, place, tmp_path):
     (tmp_path / "pom.xml").write_text(POM.format(snippet("java.md", "dependency")))
-    mvn(tmp_path, "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies")
+    mvn(tmp_path, "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies")
     for file, program in zip(("Settle.java", "Deliver.java"), snippets("java.md", "run", "worker"), strict=True):
         (tmp_path / file).write_text(MAIN.format(program))
     java = [*JAVA, *JVM_QUICK, "-cp", "target/dependency/*"]

@@ -26,16 +26,16 @@ STARTER = "leasehold-spring-boot-starter"
 @pytest.mark.parametrize(
     ("boot", "status", "message"),
     [
-        ("2.7.18", 1, "needs Spring Boot 3.2 or later, but this is 2.7.18"),
-        ("3.0.13", 1, "needs Spring Boot 3.2 or later, but this is 3.0.13"),
+        ("2.7.18", 1, "needs Spring Boot 3.5 or later, but this is 2.7.18"),
+        ("3.4.0", 1, "needs Spring Boot 3.5 or later, but this is 3.4.0"),
         ("3.5.16", 0, "Started Main"),
-        ("4.2.0", 0, "Started Main"),
+        ("4.2.1", 0, "Started Main"),
     ],
 )
 def test_starter(installed_java_client, tmp_path, boot, status, message):
     client, kit = (snippet(page, "dependency") for page in ("java.md", "testing.md"))
     (tmp_path / "pom.xml").write_text(POM.format(boot, client.replace("leasehold-client", STARTER) + kit))
-    mvn(tmp_path, "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies")
+    mvn(tmp_path, "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies")
     (tmp_path / "Main.java").write_text(MAIN)
     subprocess.run(["javac", "-proc:none", "-cp", "target/dependency/*", "Main.java"], cwd=tmp_path, check=True)
     java = [*JAVA, *JVM_QUICK, "-cp", ".:target/dependency/*", "Main"]

@@ -7,7 +7,7 @@ from cache import cached
 from pages import ROOT
 from processes import run
 
-STUBS = ("django-stubs==5.2.9", "django-stubs-ext==5.2.9")
+STUBS = ("django-stubs==6.1.4", "django-stubs-ext==6.1.4")
 # Strict mypy fails on an ignore comment that is not needed, so each of those lines must be an error.
 PROGRAM = """
 import sqlite3

@@ -47,7 +47,7 @@ def call(requirement, folder):
     )
 
 
-@pytest.mark.parametrize("requirement", ["django==4.1.13", "sqlalchemy==2.0.36"])
+@pytest.mark.parametrize("requirement", ["django==5.2.20", "sqlalchemy==2.0.36"])
 def test_oldest_framework__runs_a_job(requirement, tmp_path):
     done = call(requirement, tmp_path)
     assert (done.returncode, done.stdout) == (0, "FINISHED\n"), done.stderr
@@ -56,7 +56,7 @@ def test_oldest_framework__runs_a_job(requirement, tmp_path):
 @pytest.mark.parametrize(
     ("requirement", "error"),
     [
-        ("django==4.0.10", "Django 4.1 or later, not 4.0.10"),
+        ("django==5.1.15", "Django 5.2 or later, not 5.1.15"),
         ("sqlalchemy==1.4.54", "SQLAlchemy 2 or later, not 1.4.54"),
     ],
 )

@@ -64,7 +64,7 @@ def run_main(folder, kafka_of, broker):
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "kafka.invalid"])
-@pytest.mark.parametrize("kafka_of", [3.2, 3, 4])
+@pytest.mark.parametrize("kafka_of", [3, 4])
 def test_unreachable_broker__is_explained_once(tmp_path, kafka_of, host):
     with socket.socket() as broker:
         broker.bind(("127.0.0.1", 0))

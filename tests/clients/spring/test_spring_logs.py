@@ -23,7 +23,7 @@ MAIN = """public class Main {
 }"""
 
 
-@pytest.mark.parametrize("kafka_of", [3.2, 3, 4])
+@pytest.mark.parametrize("kafka_of", [3, 4])
 def test_kafka_settings__are_logged_only_for_debugging(place, tmp_path, kafka_of):
     (tmp_path / "Main.java").write_text(MAIN)
     classpath = starter() + libraries(kafka_of)

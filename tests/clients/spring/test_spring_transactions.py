@@ -91,9 +91,9 @@ REFUSED = {
 }
 
 
-@pytest.fixture(scope="module", params=[3, 4, pytest.param(3.2, marks=pytest.mark.repeats)], ids="boot{}".format)
+@pytest.fixture(scope="module", params=[3, 4], ids="boot{}".format)
 def boot(request):
-    """Spring Boot 4 has Spring Batch 6 and Hibernate 7. The oldest version that the starter accepts is 3.2."""
+    """Spring Boot 4 has Spring Batch 6 and Hibernate 7."""
     return request.param
 
 

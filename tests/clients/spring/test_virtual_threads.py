@@ -1,29 +1,18 @@
 """Shutdown waits for a scheduled run on a virtual thread, which Spring's scheduler does not do."""
 
-import re
-
 import pytest
 
-import conda
 from applications import SCHEMA
 from java_client import JAVA, jdbc_url
 from kafka import JVM_QUICK
-from processes import Child, run
+from processes import Child
 from services import state_of
 from spring_builds import CLIENTS, compile_java, join, payouts_classpath
 from waiting import eventually
 
 
-@pytest.fixture(scope="module")
-def java():
-    if int(re.search(r"\d+", run(["java", "--version"]))[0]) >= 21:
-        return JAVA
-    prefix = conda.environment("openjdk-21", "openjdk=21", alternative="put Java 21 or later first in PATH")
-    return [prefix / "bin/java" if word == "java" else word for word in JAVA]
-
-
 @pytest.mark.parametrize("boot", [3, 4])
-def test_sigterm__lets_the_run_commit_and_finish(java, place, name, tmp_path, boot):
+def test_sigterm__lets_the_run_commit_and_finish(place, name, tmp_path, boot):
     if place.database.value("SELECT to_regclass('payout') IS NULL"):
         place.database.query(SCHEMA)
     libraries = [payouts_classpath(boot)]
@@ -36,7 +25,7 @@ def test_sigterm__lets_the_run_commit_and_finish(java, place, name, tmp_path, bo
         "logging.level.org.apache.kafka": "WARN",
         "run": name,
     }
-    command = [*java, *JVM_QUICK, "-cp", classpath, "nightly.Nightly", *(f"--{k}={v}" for k, v in properties.items())]
+    command = [*JAVA, *JVM_QUICK, "-cp", classpath, "nightly.Nightly", *(f"--{k}={v}" for k, v in properties.items())]
     app = Child("application", command, tmp_path / "application.log").start()
     try:
         eventually(lambda: app.must_run() or "began on" in app.log_tail(999), 300, "the run has begun")

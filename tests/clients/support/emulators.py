@@ -9,7 +9,7 @@ from file_service import STORAGES
 from processes import Child, free_port, run
 from waiting import eventually
 
-LIBRARIES = [STORAGES, "django==5.2.*", "confluent-kafka==2.16.2"]
+LIBRARIES = [STORAGES, "django==6.1.4", "confluent-kafka==2.16.2"]
 OF_CLOUD = {
     "s3": ["boto3==1.45.11", "moto[s3]==5.2.7", "flask", "flask-cors"],
     "google": ["google-cloud-storage==3.18.2", "gcp-storage-emulator==2026.7.19"],

@@ -110,7 +110,7 @@ def kotlin_beans():
     folder, source = Path(jars(name="kotlin")), CLIENTS / "attempts/Beans.kt"
     runtime = [next(folder.glob(f"{name}-*.jar")) for name in ("kotlin-stdlib", "kotlin-reflect", "kotlinx-coroutines")]
     compiler = [*JAVA, "-Xmx1g", *JVM_QUICK, "-cp", f"{folder}/*", "org.jetbrains.kotlin.cli.jvm.K2JVMCompiler"]
-    compiler += ["-no-stdlib", "-no-reflect", "-jvm-target", "17", "-cp", f"{payouts_classpath(3)}:{join(runtime)}"]
+    compiler += ["-no-stdlib", "-no-reflect", "-jvm-target", "25", "-cp", f"{payouts_classpath(3)}:{join(runtime)}"]
     name = f"payouts-{folder.name}-{hashlib.sha256(source.read_bytes()).hexdigest()[:12]}"
     return [cached(name, lambda target: run([*compiler, "-d", target, source])), *runtime]
 

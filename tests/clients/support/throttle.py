@@ -13,7 +13,7 @@ DENIED = b"<Error><Code>AccessDenied</Code><Message>Access Denied</Message></Err
 
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
-    server: "Throttle"
+    server: Throttle
 
     def relay(self) -> None:
         body = self.rfile.read(size := int(self.headers.get("Content-Length", 0)))

@@ -53,8 +53,7 @@ def sites_of(*versions):
 def upgraded_application(request, *stores):
     """Each of `stores` gets the site and the released program. Afterwards `site.new` has the present client."""
     postgres, kafka, build = map(request.getfixturevalue, ("postgres", "kafka", "build"))
-    (version, server, client), folder = request.param.split("-"), folder_of(request, build) / request.param
-    folder.mkdir()
+    (version, server, client), folder = request.param.split("-"), folder_of(request, build, variant=request.param)
     with contextlib.ExitStack() as stack:
         app, bank = stack.enter_context(app_on(server, request)), stack.enter_context(Bank())
         place = Place(postgres, kafka, build, folder)

@@ -55,8 +55,7 @@ def store(site, old):
 
 @pytest.fixture(scope="module", params=[f"{server}-{client}" for server in SERVERS for client in ("python", "java")])
 def site(request, postgres, kafka, build, tmp_path_factory):
-    (server, client), folder = request.param.split("-"), folder_of(request, build) / request.param
-    folder.mkdir()
+    (server, client), folder = request.param.split("-"), folder_of(request, build, variant=request.param)
     with contextlib.ExitStack() as stack:
         app, bank = stack.enter_context(app_on(server, request)), stack.enter_context(Bank())
         place = Place(postgres, kafka, build, folder)

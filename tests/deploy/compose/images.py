@@ -5,6 +5,7 @@ import re
 import shutil
 
 import base_image
+import conda
 import kafka
 import mysql
 from stack import Stack
@@ -37,24 +38,47 @@ def _kafka_context(folder, image, tell):
     return folder
 
 
-def _mysql_context(folder, image):
-    """The stand-in's folder with conda-forge's build of the version that the image's tag names."""
-    program = mysql.server_program(image.split(":")[1])
-    shutil.copytree(f"{HERE}/mysql", folder)
+def _build_with_program(engine, image, program, tell):
+    """Builds the stand-in of `image` from its folder and a copy of the installation that has `program` in its bin/."""
+    tell(f"building {image}")
+    name = image.split(":")[0]
+    folder = f"{engine.run_folder}/{name}"
+    shutil.copytree(f"{HERE}/{name}", folder)
     shutil.copytree(os.path.dirname(os.path.dirname(program)), f"{folder}/prefix", symlinks=True)
-    return folder
+    _build(engine, image, folder)
+    shutil.rmtree(folder)
+
+
+def _first_base(dockerfile):
+    with open(dockerfile, encoding="utf-8") as file:
+        return re.search(r"^FROM (\S+)", file.read(), re.MULTILINE)[1]
+
+
+def _build_from_conda(engine, dockerfile, tell):
+    """Builds the stand-in of the image that `dockerfile` starts from, in the version that its tag names."""
+    image = _first_base(dockerfile)
+    name, version = re.match(r"(\w+):([\d.]+)", image).groups()
+    prefix = conda.environment(f"{name}-{version}", f"{name}={version}", alternative="leave the tests of Compose out")
+    _build_with_program(engine, image, prefix / "bin" / name, tell)
+
+
+def load_bases(engine, project, tell):
+    """Gives the engine the images that the project's own Dockerfile needs."""
+    base_image.load(engine, tell)
+    _build_from_conda(engine, f"{project}/Dockerfile", tell)
 
 
 def build(engine, project, tell, profiles=()):
     """Builds the stand-ins, and has Compose build our own images; what has not changed comes from the engine's cache."""
     names = names_in(f"{project}/docker-compose.yml")
-    base_image.load(engine, tell)
+    load_bases(engine, project, tell)
+    _build_from_conda(engine, f"{project}/examples/Dockerfile", tell)
     for name in CORE + (METRICS if "metrics" in profiles else ()):
         tell(f"building {names[name]}")
         _build(engine, names[name], _kafka_context(f"{engine.run_folder}/kafka", names[name], tell) if name == "kafka" else f"{HERE}/{name}")
     if "royalties" in profiles:
-        tell(f"building {names['mysql']}")
-        _build(engine, names["mysql"], _mysql_context(f"{engine.run_folder}/mysql", names["mysql"]))
+        _build_with_program(engine, names["mysql"], mysql.server_program(names["mysql"].split(":")[1]), tell)
+        _build_with_program(engine, _first_base(f"{project}/examples/spring-batch/Dockerfile"), os.path.realpath(shutil.which("mvn")), tell)
     tell("docker compose build")
     Stack(engine, project, profiles).compose("build", limit=1800)
     engine.docker("image", "prune", "--force")
@@ -62,7 +86,7 @@ def build(engine, project, tell, profiles=()):
 
 def build_version(engine, project, version, image, tell):
     """Builds the sources' own image as another version of them, under another name."""
-    base_image.load(engine, tell)
+    load_bases(engine, project, tell)
     tell(f"building {image}, of version {version}")
     folder = f"{engine.run_folder}/version"
     shutil.copytree(project, folder, symlinks=True)

@@ -3,6 +3,7 @@
 The tests run in the order in which they stand here."""
 
 import json
+import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -39,7 +40,7 @@ def stack(project, request):  # noqa: F811
 
 def ask(stack, method, path):
     """From the host. Returns the status and the body."""
-    status, body = stack.engine.inside("/usr/bin/python3", "-c", REQUEST, method, path, limit=300).split(" ", 1)
+    status, body = stack.engine.inside(sys.executable, "-c", REQUEST, method, path, limit=300).split(" ", 1)
     return int(status), json.loads(body.strip() or "null")
 
 

@@ -5,6 +5,7 @@ The tests run in the order in which they stand here. Images that no registry giv
 import json
 import os
 import re
+import sys
 import tempfile
 
 import pytest
@@ -60,7 +61,7 @@ def sql(stack, database, text):
 def page(stack, port, path="/metrics"):
     """What somebody on the host gets."""
     program = f"import urllib.request; print(urllib.request.urlopen('http://127.0.0.1:{port}{path}', timeout=20).read().decode())"
-    return stack.engine.inside("/usr/bin/python3", "-c", program)
+    return stack.engine.inside(sys.executable, "-c", program)
 
 
 def wait_for_all(stack):
@@ -90,7 +91,7 @@ def test_the_console_needs_the_token_of_the_secrets(stack):
     token = stack.run_in("coordinator-1", "cat", "/run/secrets/console_token")[1].strip()
     program = ("import http.client, sys; link = http.client.HTTPConnection('127.0.0.1:9466', timeout=20);"
                "link.request('GET', '/api/v1/kinds', headers={'Authorization': 'Bearer ' + sys.argv[1]}); print(link.getresponse().status)")
-    assert [stack.engine.inside("/usr/bin/python3", "-c", program, given).strip() for given in (token, "other")] == ["200", "401"]
+    assert [stack.engine.inside(sys.executable, "-c", program, given).strip() for given in (token, "other")] == ["200", "401"]
 
 
 def test_a_worker_without_its_volume_finds_nothing(stack):
@@ -125,7 +126,7 @@ def test_prometheus_and_grafana_have_what_they_need(stack):
 def test_the_demo_runs_against_it(stack, project):
     with open(f"{project}/deploy/secrets/admin_password", encoding="ascii") as secret:
         server = f"host=localhost dbname=lease user=lease_admin password={secret.read().strip()}"
-    said = stack.engine.inside("/usr/bin/python3", f"{ROOT}/tools/local/system.py", "--broker", "localhost:9092", "--database", server,
+    said = stack.engine.inside(sys.executable, f"{ROOT}/tools/local/system.py", "--broker", "localhost:9092", "--database", server,
                                "--build", f"{ROOT}/build", "demo", limit=600)
     assert "see README.md for next steps" in said
     tell("the demo ran")

@@ -12,6 +12,7 @@ import pytest
 import kafka
 from debian import PACKAGES, ROOT
 from processes import run
+from schemas import registry_of
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("packages")]
 
@@ -93,15 +94,6 @@ def test_a_worker_waits_for_file_systems_that_come_over_the_network(packages):
 # ---- the bill of materials ----
 
 
-def more_items(_validator, allowed, instance, schema):
-    """Debian's jsonschema fails on this word where the items are objects: it sorts them for its message."""
-    if allowed is False and isinstance(schema.get("items"), list) and len(instance) > len(schema["items"]):
-        yield jsonschema.ValidationError("more items than the schema knows")
-
-
-Validator = jsonschema.validators.extend(jsonschema.Draft7Validator, {"additionalItems": more_items})
-
-
 @pytest.fixture(name="bill", scope="module")
 def fixture_bill():
     path, = PACKAGES.glob("*.cdx.json")
@@ -115,7 +107,7 @@ def test_bill_of_materials__is_valid_cyclonedx(bill):
                    if re.fullmatch(r"(bom-1\.5|spdx|jsf-[\d.]+)\.schema\.json", name)}
     schema = schemas["bom-1.5.schema.json"]
     store = {f"http://cyclonedx.org/schema/{name}": text for name, text in schemas.items()}
-    validator = Validator(schema, resolver=jsonschema.RefResolver.from_schema(schema, store=store))
+    validator = jsonschema.Draft7Validator(schema, registry=registry_of(store))
     assert [error.message for error in validator.iter_errors(bill)] == []
     assert next(validator.iter_errors({**bill, "components": [{"name": "no type"}]}), None), "the schema finds nothing"
 

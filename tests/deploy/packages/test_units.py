@@ -3,12 +3,14 @@
 import json
 import os
 import re
+import shutil
 import sqlite3
 import tempfile
 import venv
 
 import pytest
 
+import conda
 from debian import ROOT, System
 from fileserver import FileServer
 from pages import snippet
@@ -104,10 +106,12 @@ def test_the_units_remove_a_file(bare_place, system, inside):
 
 def install_python_client(system, scratch):
     """Installs it in /opt/client. pip runs outside the system, which lacks this machine's settings for an index."""
-    system.run("apt-get", "-qq", "install", "--yes", "--no-install-recommends", "python3-confluent-kafka", "tzdata")
+    system.run("apt-get", "-qq", "install", "--yes", "--no-install-recommends", "tzdata")
+    python = conda.environment("python-3.15", "python=3.15", alternative="leave this test out")
+    shutil.copytree(python, system.folder / "opt/python", symlinks=True)
     venv.create(scratch, with_pip=True)
     target = system.folder / "opt/client"
-    run([scratch / "bin/pip", "install", "--no-deps", "--target", target, ROOT / "clients/python"], limit=300)
+    run([scratch / "bin/pip", "install", "--target", target, ROOT / "clients/python"], limit=300)
 
 
 def test_the_job_of_the_readme__settles_once_without_the_sources(bare_place, system, inside, tmp_path):
@@ -123,7 +127,7 @@ def test_the_job_of_the_readme__settles_once_without_the_sources(bare_place, sys
         f"LEASE_TOPIC_PREFIX={bare_place.prefix}",
     ]
     for outcome in ("Outcome.FINISHED", "Outcome.ALREADY_FINISHED"):
-        assert inside("env", "--chdir=/root", *settings, "/usr/bin/python3", "settle.py").strip() == outcome
+        assert inside("env", "--chdir=/root", *settings, "/opt/python/bin/python3", "settle.py").strip() == outcome
     shop = sqlite3.connect(system.folder / "root/shop.db")
     paid = shop.execute("SELECT count(*), sum(amount) FROM payout GROUP BY period").fetchall()
     assert paid == [(1000, 70000)] * 2

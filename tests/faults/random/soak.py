@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A production-like load for as long as is asked for, under random faults; then everything heals, converges within 30 s, and is audited.
 
     ./dev soak [--minutes N] [--seed S] [--load FACTOR] [--json FILE]

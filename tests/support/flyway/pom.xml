@@ -15,7 +15,7 @@
       <plugin>
         <groupId>org.flywaydb</groupId>
         <artifactId>flyway-maven-plugin</artifactId>
-        <version>13.12.0</version>
+        <version>13.15.0</version>
         <configuration>
           <url>${lease.url}</url>
           <user>${lease.user}</user>
@@ -29,17 +29,17 @@
           <dependency>
             <groupId>org.flywaydb</groupId>
             <artifactId>flyway-core</artifactId>
-            <version>13.12.0</version>
+            <version>13.15.0</version>
           </dependency>
           <dependency>
             <groupId>org.flywaydb</groupId>
             <artifactId>flyway-database-postgresql</artifactId>
-            <version>13.12.0</version>
+            <version>13.15.0</version>
           </dependency>
           <dependency>
             <groupId>org.postgresql</groupId>
             <artifactId>postgresql</artifactId>
-            <version>42.7.4</version>
+            <version>42.7.15</version>
           </dependency>
         </dependencies>
       </plugin>

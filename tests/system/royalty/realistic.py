@@ -1,7 +1,7 @@
 """One settlement of realistic size over guarded tables, while an operator keeps trying to change rates, as an application does, in batches, and by psql. By hand;
 takes minutes:
 
-    /usr/bin/python3 tools/local/system.py run -- /usr/bin/python3 tests/system/royalty/realistic.py [CONTRACTS [SALES]]
+    .venv/bin/python tools/local/system.py run -- .venv/bin/python tests/system/royalty/realistic.py [CONTRACTS [SALES]]
 
 100,000 contracts and 5,000,000 sales unless said otherwise. Prints figures; ends with an error if the total is not SQL's to the last
 decimal, if an edit was let in before the settlement had ended, or if one was refused afterwards.

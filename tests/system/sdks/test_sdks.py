@@ -32,10 +32,13 @@ def java():
 
 def python():
     def install(folder):
-        run([sys.executable, "-m", "venv", "--system-site-packages", folder])
-        run([folder / "bin/pip", "install", "--quiet", "cloudevents==2.2.0"], limit=600)
+        run([sys.executable, "-m", "venv", folder])
+        run([folder / "bin/pip", "install", "--quiet", "cloudevents==2.2.0", "confluent-kafka==2.16.2"], limit=600)
 
-    return [cached("cloudevents-python-2.2.0", install) / "bin/python", HERE / "sdk_client.py"], {}
+    return [
+        cached(f"cloudevents-2.2.0-{sys.implementation.cache_tag}", install) / "bin/python",
+        HERE / "sdk_client.py",
+    ], {}
 
 
 def javascript():

@@ -10,7 +10,7 @@
     <dependency>
       <groupId>software.amazon.jdbc</groupId>
       <artifactId>aws-advanced-jdbc-wrapper</artifactId>
-      <version>2.6.0</version>
+      <version>4.4.0</version>
     </dependency>
   </dependencies>
 </project>

@@ -5,17 +5,13 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>4.2.0</version>
+    <version>4.2.1</version>
     <relativePath/>
   </parent>
   <groupId>leasehold.tests</groupId>
   <artifactId>spring-4</artifactId>
   <version>1</version>
   <packaging>pom</packaging>
-  <properties>
-    <!-- Later lines need Java 21. -->
-    <jooq.version>3.19.35</jooq.version>
-  </properties>
   <dependencies>
     <dependency>
       <groupId>org.springframework.boot</groupId>
@@ -76,7 +72,7 @@
     <dependency>
       <groupId>org.mybatis.spring.boot</groupId>
       <artifactId>mybatis-spring-boot-starter</artifactId>
-      <version>4.0.0</version>
+      <version>4.1.0</version>
     </dependency>
     <dependency>
       <groupId>com.h2database</groupId>

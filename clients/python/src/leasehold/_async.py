@@ -10,15 +10,13 @@ import sys
 import threading
 from collections.abc import AsyncIterator, Awaitable, Callable
 from concurrent.futures import Future
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 _cancelled: contextvars.ContextVar[threading.Event | None] = contextvars.ContextVar("leasehold", default=None)
 _lock = threading.Lock()
 
 
-async def in_thread(work: Callable[[], T]) -> T:
+async def in_thread[T](work: Callable[[], T]) -> T:
     """Takes a new thread, because queued starts could use up a pool. A cancellation waits for the work to end."""
     future: Future[T] = Future()
     cancelled = threading.Event()
@@ -62,7 +60,7 @@ async def entered(block: contextlib.AbstractContextManager[None]) -> AsyncIterat
     await in_thread(stack.close)
 
 
-def blocking(work: Callable[[], T]) -> T:
+def blocking[T](work: Callable[[], T]) -> T:
     """For hooks, which SQLAlchemy's asyncio extension calls on the loop's thread. There, the loop keeps running."""
     if greenlets := _sqlalchemy_greenlets():
         result: T = greenlets.await_only(in_thread(work))
@@ -106,7 +104,7 @@ def _start_loop(_pid: int) -> asyncio.AbstractEventLoop:
     return loop
 
 
-def on_loop(loop: asyncio.AbstractEventLoop, work: Callable[[], Awaitable[T]]) -> T:
+def on_loop[T](loop: asyncio.AbstractEventLoop, work: Callable[[], Awaitable[T]]) -> T:
     """Blocks another thread than the loop's until the work is done there."""
 
     async def call() -> T:

@@ -4,7 +4,7 @@ Every module may use it, so it imports none of them.
 """
 
 from collections.abc import Callable, Iterator, Sequence
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any, Protocol
 
 
@@ -81,7 +81,7 @@ class Backend:
 
     def now(self) -> datetime:
         """For calendars."""
-        return datetime.now(timezone.utc)
+        return datetime.now(UTC)
 
     def note_grant(self, attempt: Any, renewals: Any) -> None:
         """An attempt is being renewed."""

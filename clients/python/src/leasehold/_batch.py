@@ -120,7 +120,7 @@ class Batch:
     async def aonce(self, connection: Connection, effect: str) -> list[Entry]:
         return await bridge.call(connection, lambda one: self.once(one, effect))
 
-    def _handle(self, handler: Callable[["Batch"], object]) -> Json | None:
+    def _handle(self, handler: Callable[[Batch], object]) -> Json | None:
         try:
             if is_undone(returned := handler(self)):
                 raise TypeError(f"a batch handler must do its work and return None, not {type(returned).__name__}")

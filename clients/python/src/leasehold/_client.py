@@ -7,7 +7,7 @@ import threading
 import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, Self, Unpack, cast
 
 from . import _async, _backend, _frameworks
 from . import _messages as messages
@@ -54,9 +54,6 @@ from ._types import DatabaseSource, OutputColumn
 from ._wire import Json, check_name, check_payload, fields, millis, reason_of, split
 from ._worker import Worker, WorkerOptions
 
-if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
-
 RELEASE_TIMEOUT_S = 3600  # One chunk of a release may take this long, because its first one copies all amounts.
 RELEASE_WAIT_S = 60
 
@@ -95,13 +92,13 @@ class Client:
         self._calls = Calls()
         self._is_closed = False
 
-    def __enter__(self) -> "Self":
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    async def __aenter__(self) -> "Self":
+    async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -512,7 +509,7 @@ class Client:
         self,
         kind: str,
         handler: Callable[[Item], Json | None | Awaitable[Json | None]] | Deleter,
-        **options: "Unpack[WorkerOptions]",
+        **options: Unpack[WorkerOptions],
     ) -> Worker:
         """Starts calling `handler` on `concurrency` threads, and claims `prefetch` more items in advance.
 
@@ -523,7 +520,7 @@ class Client:
         return self._start_worker(kind, handler, False, options)
 
     def batch_worker(
-        self, kind: str, handler: Callable[[Batch], Awaitable[None] | None], **options: "Unpack[WorkerOptions]"
+        self, kind: str, handler: Callable[[Batch], Awaitable[None] | None], **options: Unpack[WorkerOptions]
     ) -> Worker:
         """Like `worker`, but the handler gets all the items of a bundle at once."""
         return self._start_worker(kind, handler, True, options)

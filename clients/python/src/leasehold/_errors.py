@@ -5,7 +5,7 @@ from typing import Any
 
 from . import _messages as messages
 from ._reason import Reason
-from ._wire import Json, parse_time
+from ._wire import Json
 
 
 class LeaseError(Exception):
@@ -83,7 +83,7 @@ class Held(Refused):
         self.lease = blocker.get("lease")
         self.resource = blocker.get("resource")
         self.holder = blocker.get("holder")
-        self.until = parse_time(blocker["until"]) if "until" in blocker else None
+        self.until = datetime.fromisoformat(blocker["until"]) if "until" in blocker else None
 
 
 class Final(Refused):
@@ -107,7 +107,7 @@ class BasisChanged(LeaseError):
         self.has_finished = cause is None
 
     @classmethod
-    def of(cls, run: Any, cause: str | Reason) -> "BasisChanged":
+    def of(cls, run: Any, cause: str | Reason) -> BasisChanged:
         return cls({"kind": run.kind, "lease": run.name, "basis": "changed"}, cause)
 
     def __str__(self) -> str:

@@ -96,7 +96,7 @@ class Item(Lease):
         """Whether the lease ran out, and the handler has reported no progress within its timeout."""
         return not self.held and clock() - self._attempt.progressed >= self._attempt.terms.timeout
 
-    def _handle(self, handler: Callable[["Item"], Json | None]) -> None:
+    def _handle(self, handler: Callable[[Item], Json | None]) -> None:
         try:
             self.check()
         except LeaseLost:
@@ -117,7 +117,7 @@ class Item(Lease):
         if not self._is("finish"):
             self._attempt.abandon_effects()
 
-    def _call(self, handler: Callable[["Item"], Json | None]) -> None:
+    def _call(self, handler: Callable[[Item], Json | None]) -> None:
         with trace.continuing(self.traceparent), _frameworks.handling():
             result = handler(self)
         # After a loss the handler may have returned early, so only an explicit finish counts.

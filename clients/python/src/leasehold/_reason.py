@@ -15,7 +15,7 @@ class Reason:
     code: str | None = None
 
     @classmethod
-    def parse(cls, printed: str) -> "Reason":
+    def parse(cls, printed: str) -> Reason:
         """Reads a reason that exists only as text, such as a stored one. Only the catalogue's codes count."""
         ending = _BRACKETED_ENDING.search(printed)
         if ending and ending[1] in Message.codes:
@@ -25,10 +25,10 @@ class Reason:
     def __str__(self) -> str:
         return f"{self.text} [{self.code}]" if self.code else self.text
 
-    def with_prefix(self, prefix: str) -> "Reason":
+    def with_prefix(self, prefix: str) -> Reason:
         return Reason(prefix + self.text, self.code)
 
-    def with_suffix(self, suffix: str) -> "Reason":
+    def with_suffix(self, suffix: str) -> Reason:
         return Reason(self.text + suffix, self.code)
 
 

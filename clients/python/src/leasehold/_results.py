@@ -6,7 +6,7 @@ import os
 import time
 from collections import OrderedDict
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple, Self
 
 from confluent_kafka import OFFSET_BEGINNING, KafkaError, KafkaException, Message, TopicPartition
 
@@ -14,9 +14,6 @@ from . import _messages as messages
 from ._errors import LeaseError
 from ._link.kafka import Kafka, count_partitions, find_end, log
 from ._wire import Json
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
 
 FENCES_KEPT = 100000
 _UNDER_A_GRANT = ("granted", "covered", "renewed", "advanced", "finished", "failed", "released")
@@ -65,7 +62,7 @@ class Results:
             consumer.close()
             raise LeaseError(f"cannot read results: {error}") from error
 
-    def __enter__(self) -> "Self":
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -3,10 +3,10 @@
 import contextlib
 import re
 from collections.abc import Iterator
+from datetime import datetime
 
 from ._db import sql
 from ._errors import LeaseError
-from ._wire import parse_time
 
 _POSTGRESQL = re.compile(
     r"Type (?P<type>[^,]+), id (?P<id>.*); kind (?P<kind>[^,]+), run (?P<run>.*), holder (?P<holder>.*); "
@@ -35,14 +35,14 @@ class RowLeased(LeaseError):
         self.kind = found["kind"] if found else None
         self.run = found["run"] if found else None
         self.holder = found["holder"] if found else None
-        self.until = parse_time(found["until"]) if found and found["until"] else None
+        self.until = datetime.fromisoformat(found["until"]) if found and found["until"] else None
         """When the lease expires unless it is renewed."""
 
     def __str__(self) -> str:
         return str(self.args[0])
 
     @classmethod
-    def find(cls, error: BaseException) -> "RowLeased | None":
+    def find(cls, error: BaseException) -> RowLeased | None:
         """Looks for LE010 in an exception and its causes."""
         if isinstance(error, cls):
             return error

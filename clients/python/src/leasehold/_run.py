@@ -3,7 +3,7 @@
 import contextlib
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import Self
 
 from . import _async, _frameworks
 from . import _messages as messages
@@ -19,9 +19,6 @@ from ._lease import Lease
 from ._link.kafka import log
 from ._link.link import Link
 from ._wire import Json, fields, millis, reason_of
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
 
 
 class Runs(Renewals):
@@ -83,7 +80,7 @@ class Run(Lease):
         self._own_effects: set[str] | None = set() if "afresh" in start else None
         self._undo: list[Callable[[], None]] = []
 
-    def __enter__(self) -> "Self":
+    def __enter__(self) -> Self:
         try:
             self._undo = _frameworks.savepoints(self._attempt)
         except BaseException as error:
@@ -96,7 +93,7 @@ class Run(Lease):
         managed.leave(self._attempt)
         self._exit(error)
 
-    async def __aenter__(self) -> "Self":
+    async def __aenter__(self) -> Self:
         _frameworks.present()
         managed.enter(self._attempt)
         return self

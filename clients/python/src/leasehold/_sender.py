@@ -90,7 +90,7 @@ class Sender:
             checked_payees=set(),
         )
 
-    def _with_rechecks(self, kind: str) -> tuple["Sender", HoldRechecks | None]:
+    def _with_rechecks(self, kind: str) -> tuple[Sender, HoldRechecks | None]:
         """Returns the handler for one worker, and the rechecks that the worker must run beside it."""
         if self._options.hold is None:
             return self, None
@@ -106,7 +106,7 @@ class Sender:
         with contextlib.closing(Transactions(self._database)) as transactions:
             try:
                 return TransferAttempt(self._options, item, transactions).execute()
-            except (Rollback, LeaseLost):
+            except Rollback, LeaseLost:
                 raise
             except Exception as error:  # One of the Sender's own statements has failed, so the text is safe to send.
                 put_off(item, WAIT_S, f"its record cannot be used: {reason_of(error).splitlines()[0]}")

@@ -1,7 +1,7 @@
 """What callers pass as a database, a watch and an output. Django and SQLAlchemy are optional, so protocols stand in."""
 
 from collections.abc import Callable
-from typing import Any, Literal, Protocol, TypeAlias
+from typing import Any, Literal, Protocol
 
 
 class Engine(Protocol):
@@ -42,8 +42,8 @@ class TableColumn(Protocol):
     def label(self, name: Any) -> object: ...
 
 
-DatabaseSource: TypeAlias = str | Engine | Callable[[], object] | Literal[False] | None
+type DatabaseSource = str | Engine | Callable[[], object] | Literal[False] | None
 """A Django alias, a SQLAlchemy engine, or a function that opens a connection. None is the default, and False none."""
 
-Query: TypeAlias = str | QuerySet | Statement
-OutputColumn: TypeAlias = str | ModelAttribute | ModelField | TableColumn
+type Query = str | QuerySet | Statement
+type OutputColumn = str | ModelAttribute | ModelField | TableColumn

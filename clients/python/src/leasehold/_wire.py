@@ -3,16 +3,15 @@
 import json
 import re
 from collections.abc import Iterable, Iterator
-from datetime import date, datetime, time
+from datetime import date, time
 from decimal import Decimal
-from typing import Any, TypeVar
+from typing import Any
 from uuid import UUID
 
 from . import _messages as messages
 from ._reason import Reason, shorten
 
 Json = dict[str, Any]
-T = TypeVar("T")
 
 NAME_BYTES = 1200
 REASON_CHARACTERS = 500
@@ -59,11 +58,6 @@ def millis(seconds: float | None) -> int | None:
     return None if seconds is None else round(seconds * 1000)
 
 
-def parse_time(text: str) -> datetime:
-    """Reads RFC 3339, which `fromisoformat` does only from Python 3.11."""
-    return datetime.strptime(text, "%Y-%m-%dT%H:%M:%S.%f%z" if "." in text else "%Y-%m-%dT%H:%M:%S%z")
-
-
 def fields(**values: object) -> Json:
     """Leaves out the fields that are None."""
     return {name: value for name, value in values.items() if value is not None}
@@ -105,7 +99,7 @@ def reason_of(cause: str | Reason | BaseException) -> str:
     return _NOT_IN_NAMES.sub(" ", shorten(text, REASON_CHARACTERS)).strip() or "no reason given"
 
 
-def split(entries: Iterable[tuple[T, str, object]], limit: int = ITEMS) -> Iterator[tuple[list[T], list[object]]]:
+def split[T](entries: Iterable[tuple[T, str, object]], limit: int = ITEMS) -> Iterator[tuple[list[T], list[object]]]:
     """Splits (owner, name, value) entries into owners and values that fit a message and have no name twice."""
     owners: list[T] = []
     part: dict[str, object] = {}

@@ -10,7 +10,7 @@ import time
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 from functools import partial
-from typing import TYPE_CHECKING, TypedDict
+from typing import Self, TypedDict
 
 from . import _async, _frameworks
 from . import _messages as messages
@@ -23,9 +23,6 @@ from ._link.kafka import log
 from ._link.link import RETRY_S, TICK_S, Command, Link, clock
 from ._link.lookahead import WAIT_MAX_S, Lookahead
 from ._wire import Json, split
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
 
 CLOSING_S = 5  # how long `close` waits for the idle threads to close their database connections
 GATHER_S = 0.1
@@ -91,13 +88,13 @@ class Worker:
         for _ in range(concurrency):
             self._add_thread()
 
-    def __enter__(self) -> "Self":
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    async def __aenter__(self) -> "Self":
+    async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, *_: object) -> None:

@@ -42,7 +42,7 @@ def read(name):
     try:
         with default_storage.open(name) as file:
             return file.read().decode()
-    except (OSError, SuspiciousOperation):
+    except OSError, SuspiciousOperation:
         return None
 
 

@@ -1,4 +1,4 @@
-# Stands in for the image apache/kafka:4.1.1 where no registry of images is reached: the same jars from Maven's
+# Stands in for the image apache/kafka:4.4.0 where no registry of images is reached: the same jars from Maven's
 # repository, the same paths, user and volume, and the class by which that image reads KAFKA_* too.
 FROM debian:bookworm-slim
 RUN apt-get update \

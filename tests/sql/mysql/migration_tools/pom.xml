@@ -7,8 +7,8 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
-    <flyway.version>13.12.0</flyway.version>
-    <driver.version>8.4.0</driver.version>
+    <flyway.version>13.15.0</flyway.version>
+    <driver.version>26.10.0</driver.version>
   </properties>
   <build>
     <plugins>
@@ -39,7 +39,7 @@
       <plugin>
         <groupId>org.liquibase</groupId>
         <artifactId>liquibase-maven-plugin</artifactId>
-        <version>4.29.2</version>
+        <version>5.0.5</version>
         <configuration>
           <url>${lease.url}</url>
           <username>${lease.user}</username>

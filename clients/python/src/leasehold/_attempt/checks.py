@@ -6,11 +6,9 @@ from contextlib import AbstractContextManager, nullcontext
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from .._db import sql
-
-T = TypeVar("T")
 
 
 class Moment(enum.Enum):
@@ -158,7 +156,7 @@ class Basis:
         """The same, of those that are compared in that database."""
         return set()
 
-    def explain_watches(self, ask: Callable[[Any], T]) -> list[T]:
+    def explain_watches[T](self, ask: Callable[[Any], T]) -> list[T]:
         """Calls `ask` for each watched query, in a transaction in which the server has planned it."""
         return []
 

@@ -11,14 +11,13 @@ import threading
 import weakref
 from collections import defaultdict
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from .. import _messages as messages
 from .._db import sql
 from .._db.gate import Pass, missing
 from .._link.kafka import log
 
-T = TypeVar("T")
 Login = tuple[str, tuple[tuple[str, str], ...]]  # the driver's module and its parameters
 
 CONNECT_S = 5
@@ -36,7 +35,7 @@ class Observers:
         self._lock = threading.Lock()
         self._connections: dict[Login, Any] = {}
 
-    def ask(self, login: Login, question: Callable[[Any], T]) -> T:
+    def ask[T](self, login: Login, question: Callable[[Any], T]) -> T:
         with self._lock:
             if login in self._connections:
                 with contextlib.suppress(sys.modules[login[0]].Error):  # the server may have closed it since

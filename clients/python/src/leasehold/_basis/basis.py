@@ -8,7 +8,7 @@ from typing import Any
 from .. import _frameworks
 from .. import _messages as messages
 from .._attempt.attempt import Attempt
-from .._attempt.checks import Basis, Check, Hold, Moment, Route, T, chunk_scope
+from .._attempt.checks import Basis, Check, Hold, Moment, Route, chunk_scope
 from .._db import sql
 from .._db.database import Source
 from .._errors import BasisChanged, LeaseError, NotCommitted
@@ -100,7 +100,7 @@ class RunBasis(Basis):
     def names_watched_in(self, site: sql.Description) -> set[str]:
         return {name for one in self._watchers if one.is_compared_in(site) for _, name in one.names}
 
-    def explain_watches(self, ask: Callable[[Any], T]) -> list[T]:
+    def explain_watches[T](self, ask: Callable[[Any], T]) -> list[T]:
         return [found for watcher in self._watchers if (found := watcher.explain(ask)) is not None]
 
     def find_zone_dependent(self, bound: datetime) -> str | None:

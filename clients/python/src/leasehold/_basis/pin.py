@@ -81,7 +81,7 @@ class Pin:
         self._attempt: Attempt
 
     @classmethod
-    def of(cls, database: Database, rows: Mapping[str, tuple[Any, ...]]) -> "Pin":
+    def of(cls, database: Database, rows: Mapping[str, tuple[Any, ...]]) -> Pin:
         """From each type's row of lease_guard.types: the type, needs_pin and, if it needs one, the guard's name."""
         if any(row[1] and len(row) < 3 for row in rows.values()):
             raise LeaseError(messages.RECORD_OUTDATED.reason("lease_guard"))

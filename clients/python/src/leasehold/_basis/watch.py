@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import partial
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 
 from .. import _messages as messages
 from .._attempt.checks import Route
@@ -21,8 +21,6 @@ from .._link.link import clock
 from .._types import DatabaseSource, Query
 from . import digest, fast_digest
 from .selects import as_literal, bind_times, has_time
-
-T = TypeVar("T")
 
 LAG_RETRY_S = 0.2
 DEADLOCK_S = 1
@@ -52,7 +50,7 @@ class Watch:
     primary: DatabaseSource = None
 
 
-Watches: TypeAlias = Query | Watch | Sequence[Query | Watch] | None
+type Watches = Query | Watch | Sequence[Query | Watch] | None
 
 
 def spell(query: Any, parameters: Any, source: Source) -> tuple[str | None, Any]:
@@ -127,7 +125,7 @@ class Watcher:
         """The digest of its present rows, outside any attempt."""
         return self._primary.read(self._primary.scope_of_work(), self._digest)
 
-    def as_before(self) -> "Watcher":
+    def as_before(self) -> Watcher:
         """With its times as literals. Release 0.5.0 stored a finished period's digest under that one's key."""
         earlier = copy.copy(self)
         earlier._statement, earlier._parameters = self._spelled
@@ -155,7 +153,7 @@ class Watcher:
         times = [value.replace(tzinfo=None) for value in values if isinstance(value, datetime)]
         return bound.replace(tzinfo=None) in times and not self._is_of_django and self._read(self._primary, _is_mysql)
 
-    def explain(self, ask: Callable[[Any], T]) -> T | None:
+    def explain[T](self, ask: Callable[[Any], T]) -> T | None:
         """None if it is known to be empty, or if the server refuses, as MySQL does for a view without SHOW VIEW."""
 
         def work(driver: Any) -> T:
@@ -262,7 +260,7 @@ class Watcher:
                 return False  # a migration has removed what it read
             raise
 
-    def _read(
+    def _read[T](
         self, database: Database, read: Callable[[Any], T], patience: float = 0, level: str = "READ COMMITTED"
     ) -> T:
         """On a connection of the client's own, where names mean what they meant to the work at the start."""

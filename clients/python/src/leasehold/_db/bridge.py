@@ -3,13 +3,11 @@
 import asyncio
 import weakref
 from collections.abc import Callable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from .. import _async
 
-T = TypeVar("T")
-
-_bridges: "weakref.WeakValueDictionary[int, Bridge]" = weakref.WeakValueDictionary()
+_bridges: weakref.WeakValueDictionary[int, Bridge] = weakref.WeakValueDictionary()
 
 
 class Bridge:
@@ -60,7 +58,7 @@ def bridge_of(connection: Any) -> Bridge:
     return _bridges.setdefault(id(connection), Bridge(connection, asyncio.get_running_loop()))
 
 
-async def call(connection: Any, work: Callable[[Any], T]) -> T:
+async def call[T](connection: Any, work: Callable[[Any], T]) -> T:
     """Gives blocking code the blocking form of an asyncio connection or session."""
     if hasattr(connection, "session_factory") and _async.is_async(connection):  # an async_scoped_session
         connection = connection()

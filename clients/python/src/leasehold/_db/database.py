@@ -7,14 +7,12 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from .. import _async
 from .._errors import LeaseError
 from . import sql
 from .bridge import Bridge
-
-T = TypeVar("T")
 
 Source = Any
 """A `DatabaseSource` inside the client, where `check_source` and duck typing tell its forms apart."""
@@ -176,7 +174,7 @@ class Database:
             with db.cursor():  # django-tenants sets the search path here
                 return sql.describe(db.connection).scope
 
-    def call(self, work: Callable[[Any], T], patience: float = 0) -> T:
+    def call[T](self, work: Callable[[Any], T], patience: float = 0) -> T:
         """`work` gets a driver's connection in autocommit mode. It is repeated if a kept connection fails.
 
         While no connection is available, the call is repeated for `patience` seconds.
@@ -185,7 +183,7 @@ class Database:
         self._give_back(session)
         return result
 
-    def read(
+    def read[T](
         self, scope: str | None, read: Callable[[Any], T], patience: float = 0, level: str = "READ COMMITTED"
     ) -> T:
         """Like `call`, in a transaction where names mean what they do in that `scope_of_work`."""
@@ -239,7 +237,7 @@ class Database:
             self._is_closed = True
         self.reconnect()
 
-    def _borrow(self, work: Callable[[Any], T], until: float) -> tuple[Session, T]:
+    def _borrow[T](self, work: Callable[[Any], T], until: float) -> tuple[Session, T]:
         while True:
             with self._lock:
                 session = kept = self._idle.pop() if self._idle else None

@@ -11,9 +11,7 @@ from . import sql
 _ROWS_PER_FETCH = 1000
 
 
-def stream(
-    connection: sql.Connection, query: str, parameters: Sequence[object] = ()
-) -> Generator[tuple[Any, ...], None, None]:
+def stream(connection: sql.Connection, query: str, parameters: Sequence[object] = ()) -> Generator[tuple[Any, ...]]:
     """The connection can do nothing else until the generator has ended or is closed."""
     driver = sql.driver_of(connection)
     if sql.dialect(driver) == sql.POSTGRESQL:

@@ -11,7 +11,7 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from functools import partial
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from .. import _backend
 from .. import _messages as messages
@@ -30,7 +30,6 @@ from .quarantine import PURGE, Fate
 from .store import Spelling
 from .store_check import StoreCheckFailed
 
-T = TypeVar("T")
 _ERROR_LENGTH_MAX = 300
 
 
@@ -319,7 +318,7 @@ class BatchDeletion:
             return False
         return not self._begun or any(fate.successor for fate in self._fates.values())
 
-    def _call(self, connection: sql.Connection, function: Callable[..., T], *arguments: object) -> T:
+    def _call[T](self, connection: sql.Connection, function: Callable[..., T], *arguments: object) -> T:
         """Calls a function that needs a blocking connection, even if this connection is made for asyncio."""
         if not self._options.is_async:
             return function(connection, *arguments)

@@ -4,21 +4,20 @@ import asyncio
 import contextlib
 import inspect
 from collections.abc import AsyncIterator, Callable, Iterator
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from .. import _async, _frameworks
 from .._db import sql
 from .._db.database import Source
 from .._item import is_undone
 
-T = TypeVar("T")
 Loop = asyncio.AbstractEventLoop | None
 
 
 class Query(Protocol):
     """Calls a function with a blocking connection to the application's database, in a transaction of its own."""
 
-    def __call__(self, function: Callable[[sql.Connection], T], /) -> T: ...
+    def __call__[T](self, function: Callable[[sql.Connection], T], /) -> T: ...
 
 
 def result_of(returned: Any, loop: Loop) -> Any:

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import cached_property, partial
-from typing import Any, TypeVar
+from typing import Any
 
 from .. import _backend
 from .._db import bridge, outbox, sql
@@ -27,7 +27,6 @@ from .quarantine import Quarantine
 from .store import Store
 from .store_check import Evidence, NoEvidence, StoreCheck
 
-T = TypeVar("T")
 _NEEDS_STORE = "this needs a Deleter with a Store, and an in_use that is no coroutine function"
 
 
@@ -90,7 +89,7 @@ class DeleterEngine:
     def transactions(self) -> contextlib.closing[Transactions]:
         return contextlib.closing(Transactions(self.options.database))
 
-    def query(self, function: Callable[[sql.Connection], T], loop: Loop = None) -> T:
+    def query[T](self, function: Callable[[sql.Connection], T], loop: Loop = None) -> T:
         """Calls a function with a blocking connection, in a transaction that needs no lease."""
         if loop and self.options.is_async:
             with transaction_on_loop(self.options.database, loop) as connection:

@@ -5,7 +5,7 @@ import itertools
 import os
 import shutil
 from collections.abc import Callable, Iterable, Iterator
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 
 from .. import _messages as messages
@@ -87,7 +87,7 @@ class FolderStore(Store):
     def _target_of(self, key: str) -> str | None:
         try:
             written = os.readlink(f"{self._root}/{key}")
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return None
         path = os.path.join(self._root, os.path.dirname(original_of(key) or key), written)
         real = os.path.realpath(path)
@@ -132,7 +132,7 @@ class FolderStore(Store):
                 status = entry.stat(follow_symlinks=False)
             except FileNotFoundError:
                 continue
-            yield prefix + entry.name, status.st_size, datetime.fromtimestamp(status.st_mtime, timezone.utc)
+            yield prefix + entry.name, status.st_size, datetime.fromtimestamp(status.st_mtime, UTC)
 
     def _entries(self, folder: str, on_unreadable: OnUnreadable) -> Iterator[tuple[str, os.DirEntry[str]]]:
         """Yields the folder's key and the entry of each file and link."""
@@ -142,7 +142,7 @@ class FolderStore(Store):
             prefix = folders.pop()
             try:
                 entries = os.scandir(self._root / prefix)
-            except (FileNotFoundError, NotADirectoryError):
+            except FileNotFoundError, NotADirectoryError:
                 continue
             except PermissionError as error:
                 if prefix == folder:
@@ -174,7 +174,7 @@ class FolderStore(Store):
                 path.parent.mkdir(parents=True, exist_ok=True)
                 write(path)
                 return
-            except (FileNotFoundError, FileExistsError):
+            except FileNotFoundError, FileExistsError:
                 if not tries_left:
                     raise
 

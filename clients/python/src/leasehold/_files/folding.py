@@ -53,7 +53,7 @@ def _is_same_entry(folder: str, name: str, other: str) -> bool:
         # A network file system may give each spelling an inode number of its own, but it lists only one of them.
         unlisted = {name, other}.difference(os.listdir(folder))
         return any(os.path.lexists(f"{folder}/{spelling}") for spelling in unlisted)
-    except (FileNotFoundError, ValueError):
+    except FileNotFoundError, ValueError:
         return False
     except OSError:  # Both names seem to exist, and doubt keeps the file.
         return True

@@ -145,7 +145,7 @@ class Quarantine:
         try:
             listed = self.store._under(f"{self._place(HIDDEN, key)}/")
             changed_at = {copy: changed for copy, _, changed in listed}
-        except (NotImplementedError, FileNotFoundError):
+        except NotImplementedError, FileNotFoundError:
             return []
         prefix = self.store._prefix_of(key)
         guessable = self._place(QUARANTINE, key)

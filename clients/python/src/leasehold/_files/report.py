@@ -5,7 +5,6 @@ import itertools
 import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
-from typing import TypeVar
 
 from .. import _messages as messages
 from .._db import outbox
@@ -23,7 +22,6 @@ from .spool import Spool, pages
 from .successors import find_need
 from .usage import KEYS_PER_QUESTION
 
-T = TypeVar("T")
 _PROGRESS_EVERY = 50_000
 _KEYS_PER_CHECK = 20_000  # On a file system that folds names, each check reads all rows.
 _MANY_MISMATCHES = 10
@@ -121,7 +119,7 @@ class Report:
             return self._store.canonical_key(name)
         return name
 
-    def _counted(self, items: Iterable[T], noun: str) -> Iterator[T]:
+    def _counted[T](self, items: Iterable[T], noun: str) -> Iterator[T]:
         count = 0
         for count, item in enumerate(items, 1):
             if count % _PROGRESS_EVERY == 0:

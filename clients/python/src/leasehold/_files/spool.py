@@ -5,9 +5,8 @@ import itertools
 import json
 import tempfile
 from collections.abc import Iterable, Iterator
-from typing import Any, TypeVar
+from typing import Any
 
-T = TypeVar("T")
 _ROWS_PER_LINE = 50  # One call of JSON for many rows is several times as fast as a call for each.
 _BITS = 1 << 27  # They take 16 MB. With ten million texts, one other text in fourteen passes by chance.
 
@@ -46,7 +45,7 @@ class BloomFilter:
         return bool(self._bytes[index] >> bit & 1)
 
 
-def pages(items: Iterable[T], size: int) -> Iterator[list[T]]:
+def pages[T](items: Iterable[T], size: int) -> Iterator[list[T]]:
     remaining = iter(items)
     while page := list(itertools.islice(remaining, size)):
         yield page

@@ -16,7 +16,7 @@ from .._attempt.ledger import Outcome
 from .._db import sql, statements
 from . import hooks
 
-MODULE, OLDEST = "django.db", (4, 1)
+MODULE, OLDEST = "django.db", (5, 2)
 _PASSED_ON = (*hooks.COPIES, "stream", "executescript")  # the methods that Django leaves to the driver's cursor
 
 

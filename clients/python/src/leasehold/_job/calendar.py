@@ -3,7 +3,7 @@
 import contextlib
 import re
 import zoneinfo
-from datetime import date, datetime, time, timedelta, timezone, tzinfo
+from datetime import UTC, date, datetime, time, timedelta, tzinfo
 from typing import Literal, NamedTuple
 
 YEAR_MIN = 2000
@@ -107,7 +107,7 @@ class Calendar:
     def _count_due(self, at: datetime) -> int:
         if self._midnight(0) > at + FAR:
             raise ValueError(f"invalid calendar: first ({self.first}) is more than a year in the future")
-        latest_end = at.astimezone(timezone.utc) - self.delay
+        latest_end = at.astimezone(UTC) - self.delay
         return max(0, self._number_at(latest_end.astimezone(self._zone).date()))
 
     def _day(self, number: int) -> date:
@@ -120,7 +120,7 @@ class Calendar:
 
     def _midnight(self, number: int) -> datetime:
         """Returns a period's first instant. Converting to UTC and back moves a midnight that the zone skips."""
-        return datetime.combine(self._day(number), time(), self._zone).astimezone(timezone.utc).astimezone(self._zone)
+        return datetime.combine(self._day(number), time(), self._zone).astimezone(UTC).astimezone(self._zone)
 
 
 class NamedDays(NamedTuple):
@@ -161,11 +161,11 @@ def _first_day_of(every: str, numbers: list[int]) -> date:
 
 def zone_of(name: str) -> tzinfo:
     if name == "UTC":
-        return timezone.utc
+        return UTC
     try:
         if re.match("[A-Za-z]+/", name):
             return zoneinfo.ZoneInfo(name)
-    except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError):
+    except zoneinfo.ZoneInfoNotFoundError, ValueError, OSError:
         pass
     raise ValueError(
         f"invalid calendar: the zone {name!r} is unknown. Use UTC or a region such as Asia/Seoul; a system without "

@@ -3,6 +3,7 @@
 import enum
 import time
 from collections.abc import Callable
+from datetime import datetime
 from typing import NamedTuple, NoReturn
 
 from .. import _messages as messages
@@ -10,7 +11,7 @@ from .._errors import Final, Held, LeaseError, did_not_begin
 from .._link.kafka import log
 from .._reason import Reason
 from .._run import Run
-from .._wire import Json, fields, millis, parse_time, reason_of
+from .._wire import Json, fields, millis, reason_of
 from .books import statement
 from .calendar import Period
 from .checks import period_format, readiness
@@ -181,7 +182,7 @@ class PeriodCall:
         return facts.explain(cause) if cause and action is Action.WAIT else None
 
     def _wait_until_due(self, due_at: float, coordinators_time: str) -> None:
-        early_s = due_at - parse_time(coordinators_time).timestamp()
+        early_s = due_at - datetime.fromisoformat(coordinators_time).timestamp()
         if early_s > SKEW_S:
             reason = messages.CLOCK_AHEAD.reason(round(early_s))
             log.warning("%s does not begin, because %s", self._label, reason)

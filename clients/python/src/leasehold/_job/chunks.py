@@ -54,7 +54,7 @@ class Chunk:
     """Which of the job's `parts` this chunk belongs to, from 0."""
     parts: int
 
-    def __init__(self, part: "Part", position: Any, connection: Any, period: Period | None = None) -> None:
+    def __init__(self, part: Part, position: Any, connection: Any, period: Period | None = None) -> None:
         self.period = part.period
         self.fence = part.fence
         self.part = part.number
@@ -117,7 +117,7 @@ class LoopListener:
         """Whether the chunk commits without reading the watched queries again."""
         return True
 
-    def after_chunk(self, part: "Part", row: JobRow) -> None:
+    def after_chunk(self, part: Part, row: JobRow) -> None:
         """Gets the part's row once a chunk has committed."""
 
 

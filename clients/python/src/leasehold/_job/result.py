@@ -36,7 +36,7 @@ class PeriodResult:
     """Each `change` that an operator, the `actor`, accepted halfway."""
 
     @classmethod
-    def _of(cls, period: str, plan: Plan) -> "PeriodResult":
+    def _of(cls, period: str, plan: Plan) -> PeriodResult:
         doubts = list(plan.doubts)
         if plan.seal_fault:
             doubts.append(messages.CANNOT_RELEASE(plan.seal_fault))

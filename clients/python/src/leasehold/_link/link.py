@@ -51,7 +51,7 @@ class Command:
     type: str
     subject: str
     data: bytes
-    on_result: Callable[["Command"], None] | None
+    on_result: Callable[[Command], None] | None
     expires: float
     due: float
     is_followed: bool

@@ -101,7 +101,7 @@ class Reader:
                         True,
                         grant | ({"traceparent": traceparent.decode()} if isinstance(traceparent, bytes) else {}),
                     )
-            except (ValueError, KeyError, TypeError):
+            except ValueError, KeyError, TypeError:
                 log.warning("skipped an invalid record on %s at offset %s", message.topic(), message.offset())
 
     def close(self) -> None:

@@ -22,7 +22,7 @@ class CoordinatorRecord(NamedTuple):
     key_number: int = 0
 
     @classmethod
-    def of(cls, payload: Json) -> "CoordinatorRecord":
+    def of(cls, payload: Json) -> CoordinatorRecord:
         return cls(**{name: value for name, value in payload.get("transfer", {}).items() if name in cls._fields})
 
     def is_retry_after(self, fence: int) -> bool:

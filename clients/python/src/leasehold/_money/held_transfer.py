@@ -4,7 +4,7 @@ import hashlib
 import time
 import uuid
 from collections.abc import Callable
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Any, NamedTuple
 
@@ -68,7 +68,7 @@ def argument_of(name: str, row: TransferRow, account: str | None, sendable_since
         amount=Decimal(row.amount),
         key=str(uuid.UUID(bytes=digest[:16], version=4)),
         currency=row.currency,
-        earliest_send=datetime.fromtimestamp(min(known_times) - CLOCK_MARGIN_S, timezone.utc),
+        earliest_send=datetime.fromtimestamp(min(known_times) - CLOCK_MARGIN_S, UTC),
         account=account,
     )
 

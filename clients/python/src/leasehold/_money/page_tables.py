@@ -41,7 +41,7 @@ class Sum(NamedTuple):
     payments: int = 0
     amount: Decimal = Decimal()
 
-    def plus(self, payments: Any, amount: Any) -> "Sum":
+    def plus(self, payments: Any, amount: Any) -> Sum:
         return Sum(self.payments + int(payments), EXACT.add(self.amount, number_of(amount)))
 
 

@@ -11,7 +11,7 @@ from .._job.sealing.sealed_rows import SealedRows
 from .._job.store.job_store import JobStore
 from .._job.store.plan import Plan
 from .._reason import Reason
-from .._wire import Json, parse_object, parse_time
+from .._wire import Json, parse_object
 from . import names
 from .preview import add_up
 from .released import ReleasedPeriod
@@ -33,7 +33,7 @@ def find(driver: Any, run: str, plan: Plan) -> list[Reason]:
 def read_gap(driver: Any, plan: Plan) -> Json:
     """Returns the time of which nothing is known, if the period was due by its end."""
     gap = _read_note(driver, "~lost")
-    return gap if gap and _end_of(plan) <= parse_time(gap["until"]) else {}
+    return gap if gap and _end_of(plan) <= datetime.fromisoformat(gap["until"]) else {}
 
 
 def _read_note(driver: Any, name: str) -> Json:

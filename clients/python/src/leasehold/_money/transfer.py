@@ -1,7 +1,7 @@
 """A transfer as the application's functions see it, and what they can answer."""
 
 from dataclasses import dataclass, field
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from decimal import Decimal
 
 UNEXPORTED = "~file"
@@ -44,7 +44,7 @@ class Transfer:
     """The idempotency key, a UUID. It changes only when the transfer is known not to have been made."""
     currency: str | None = None
     """The currency as it was sealed. None if the seal names no currency."""
-    earliest_send: datetime = field(default_factory=lambda: datetime.now(timezone.utc), compare=False, repr=False)
+    earliest_send: datetime = field(default_factory=lambda: datetime.now(UTC), compare=False, repr=False)
     """For `find`: the bank has not got this payment before that time. Search from then until now."""
     account: str | None = field(default=None, compare=False, repr=False)
     """The account to pay, if the seal declares one. It is the one that was compared with the approval."""

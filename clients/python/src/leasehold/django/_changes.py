@@ -78,7 +78,7 @@ class Changes:
         if successors:
             outbox.current().add_successors(db, deletions.kind, successors)
 
-    def _needed_keys(self, keys_of: dict[Any, "_Keys"]) -> set[tuple[str, str | None]]:
+    def _needed_keys(self, keys_of: dict[Any, _Keys]) -> set[tuple[str, str | None]]:
         """Returns each key that an added name needs, together with that name in the form of a key."""
         needed: set[tuple[str, str | None]] = set()
         for field, names in self.added.items():
@@ -87,7 +87,7 @@ class Changes:
                 needed.update((key, keys.as_spelled(name)) for key in keys.needed_by(name))
         return needed
 
-    def _dropped_keys(self, keys_of: dict[Any, "_Keys"]) -> dict[str, float]:
+    def _dropped_keys(self, keys_of: dict[Any, _Keys]) -> dict[str, float]:
         """Returns each dropped key with the longest delay of the fields that have dropped it."""
         delays: dict[str, float] = {}
         for field in sorted(self.dropped, key=_files.delays.__getitem__):
@@ -95,7 +95,7 @@ class Changes:
                 delays[key] = _files.delays[field]
         return delays
 
-    def _successors(self, keys_of: dict[Any, "_Keys"]) -> set[tuple[str, str]]:
+    def _successors(self, keys_of: dict[Any, _Keys]) -> set[tuple[str, str]]:
         """If the old name is a link, its targets get the successor too."""
         successors: set[tuple[str, str]] = set()
         for field, old, new in self._replaced:

@@ -23,7 +23,7 @@ from .._reason import Reason
 from . import _files
 from ._signals import file_deleted
 
-TESTED = ((4, 1), (4, 2), (5, 0), (5, 1), (5, 2), (6, 0), (6, 1))
+TESTED = ((5, 2), (6, 0), (6, 1))
 """The versions of Django on which the wrappers of its private methods are tested."""
 _STOP_THE_WORKER = ("django_cleanup", "default_not_kept", "storage_by_row", "thumbnails_stay")
 
@@ -152,10 +152,9 @@ def _belongs_to_project(model: Any) -> bool:
 def _run_at_a_deletion(model: Any) -> Iterator[Any]:
     yield model.delete
     for signal in signals.pre_delete, signals.post_delete:
-        receivers = signal._live_receivers(model)
-        if isinstance(receivers, tuple):  # Since Django 5, the asynchronous receivers are in a second list.
-            receivers = [*receivers[0], *receivers[1]]
-        yield from receivers
+        synchronous, asynchronous = signal._live_receivers(model)
+        yield from synchronous
+        yield from asynchronous
 
 
 def _calls_a_storage(function: Any) -> bool:

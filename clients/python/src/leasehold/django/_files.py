@@ -176,7 +176,7 @@ def is_same(storage: Any, other: Any) -> bool:
     """Whether two storages certainly have the same files. A file may then be deleted through either of them."""
     if isinstance(storage, StorageGroup) or isinstance(other, StorageGroup):
         ours, theirs = members_of(storage), members_of(other)
-        return len(ours) == len(theirs) and all(map(is_same, ours, theirs))
+        return len(ours) == len(theirs) and all(map(is_same, ours, theirs, strict=True))
     if unwrapped(storage) is unwrapped(other):
         return True
     accounts = {(getattr(each, "endpoint_url", None), getattr(each, "account_name", None)) for each in (storage, other)}
@@ -243,5 +243,5 @@ def storage_of(label: str) -> Any:
     model, _, field = label.rpartition(".")
     try:
         return storage_in(apps.get_model(model)._meta.get_field(field))
-    except (LookupError, ValueError, AttributeError, FieldDoesNotExist):
+    except LookupError, ValueError, AttributeError, FieldDoesNotExist:
         raise BadKey(f"the key must begin with 'default:' or an existing FileField, not {label!r}") from None

@@ -51,7 +51,7 @@ class Names:
             for tidy in place.removeprefix(root), posixpath.normpath(name):
                 if tidy and place.endswith(tidy) and not tidy.startswith("/") and self._locate(tidy) == place:
                     return tidy
-        except (SuspiciousOperation, ValueError, NotImplementedError, OSError):
+        except SuspiciousOperation, ValueError, NotImplementedError, OSError:
             pass
         return None
 

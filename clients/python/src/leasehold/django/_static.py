@@ -43,7 +43,7 @@ def _static_roots() -> list[tuple[str, str]]:
     roots = [("", os.path.join(os.path.realpath(folder), "")) for folder in (settings.STATIC_ROOT, *sources) if folder]
     try:
         storage = _files.unwrapped(staticfiles_storage)
-    except (ImproperlyConfigured, LookupError):  # The project has no static files.
+    except ImproperlyConfigured, LookupError:  # The project has no static files.
         return roots
     is_unset = hasattr(storage, "base_location") and not storage.base_location
     return roots if is_unset else [*roots, *filter(None, [_files.root_of(storage)])]

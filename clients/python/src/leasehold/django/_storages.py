@@ -3,7 +3,7 @@
 import os
 from collections import defaultdict
 from collections.abc import Callable, Iterator
-from typing import Any, TypeVar
+from typing import Any
 
 from django.core.files.storage import FileSystemStorage
 
@@ -14,7 +14,6 @@ from . import _files, _unwatched
 from ._backends import store_of
 from ._names import Names
 
-T = TypeVar("T")
 _ARCHIVED_CODES = ("InvalidObjectState", "ObjectNotInActiveTierError", "BlobArchived")
 
 
@@ -146,7 +145,7 @@ class Storages(Store):
         storage, name = locate(key)
         return self._cached(storage, store_of), name
 
-    def _cached(self, storage: Any, make: Callable[[Any], T]) -> T:
+    def _cached[T](self, storage: Any, make: Callable[[Any], T]) -> T:
         """Reuses what was made for a folder, where making it would take as long as the move of a file."""
         storage = _files.unwrapped(storage)
         if not isinstance(storage, FileSystemStorage):

@@ -9,7 +9,7 @@ import functools
 import inspect
 import os
 from collections.abc import Callable, Iterable
-from typing import Any, TypeVar, overload
+from typing import Any, overload
 
 from django.apps import apps
 from django.db import connections, models, router
@@ -21,8 +21,6 @@ from .._outbox import check_delay
 from . import _changes, _direct, _files, _moves, _recent, _uploads
 from ._changes import Rows, changing
 
-Model = TypeVar("Model", bound=type)
-
 WEEK_S = 7 * 86400
 _ROWS_PER_QUERY = 900  # Older versions of SQLite allow 999 parameters.
 _IS_UNCHANGED = {  # These conditions compare bytes, whatever the column's collation is.
@@ -33,11 +31,11 @@ _INSERT = inspect.signature(models.QuerySet._insert)
 
 
 @overload
-def register(
+def register[Model: type](
     model: Model, /, *, fields: Iterable[str] | None = None, delay: float = WEEK_S, storages: Iterable[Any] = ()
 ) -> Model: ...
 @overload
-def register(
+def register[Model: type](
     *, fields: Iterable[str] | None = None, delay: float = WEEK_S, storages: Iterable[Any] = ()
 ) -> Callable[[Model], Model]: ...
 def register(

@@ -5,7 +5,7 @@ import os
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
-from typing import Any, TypeVar
+from typing import Any
 
 from django.core.files.storage import FileSystemStorage
 from django.db import connections, models, router
@@ -21,8 +21,6 @@ from . import _files, _moves, _recent, _rewrites
 from ._changes import changing, deletable_key
 from ._names import Names
 
-T = TypeVar("T")
-
 
 def install() -> None:
     hooks.wrap(models.FileField, generate_filename=_generate_filename)
@@ -35,7 +33,7 @@ def _save_into_folder(original: Callable[..., str], storage: Any, name: str, con
     for _ in range(FOLDER_TRIES - 1):
         try:
             return original(storage, name, content)
-        except (FileNotFoundError, FileExistsError):
+        except FileNotFoundError, FileExistsError:
             if os.path.lexists(storage.path(name)):
                 raise
     return original(storage, name, content)
@@ -81,7 +79,7 @@ def drop(alias: str, field: Any, name: str, to_save: Any = None) -> None:
             to_save.save()
 
 
-def off_the_loop(call: Callable[[], T]) -> T:
+def off_the_loop[T](call: Callable[[], T]) -> T:
     """Django refuses a query on the thread of an event loop, where a call of the storage alone would only block."""
     if _async.running_loop() is None:
         return call()

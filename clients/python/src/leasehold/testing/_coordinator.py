@@ -8,7 +8,7 @@ import uuid
 import zlib
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
 
 from .._item import DELAY_MAX_S
@@ -164,7 +164,7 @@ class Coordinator:
 
     def _extend(self, record: Record, ttl_ms: float) -> None:
         record._due = max(record._due, clock() + ttl_ms / 1000)
-        until = datetime.now(timezone.utc) + timedelta(seconds=record._due - clock())
+        until = datetime.now(UTC) + timedelta(seconds=record._due - clock())
         record._until = until.strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 
     def _reopen(self, record: Record, has_failed: bool) -> None:

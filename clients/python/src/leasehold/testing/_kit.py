@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any
+from typing import Any, Self
 
 from .. import _async, _backend, _frameworks
 from .._attempt.attempt import Terms
@@ -31,9 +31,6 @@ from ._effects import Effects
 from ._outbox import Outboxes
 from ._rehearsal import Director, Rehearsal, Stage
 from ._transport import LocalLink, LocalResults, Transport
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
 
 _DAY = Terms(ttl=86400, timeout=86400, on_lost=None)  # so that no breakpoint costs a lease
 _RUNNERS = ("_pytest.", "unittest.")
@@ -59,7 +56,7 @@ class Kit:
         self._backend.gate, self._backend.outboxes = Effects(), self._outboxes
         self._backend.basis = functools.partial(LocalBasis, self._edits)
 
-    def __enter__(self) -> "Self":
+    def __enter__(self) -> Self:
         callers = (frame.f_globals.get("__name__", "") for frame, _ in traceback.walk_stack(sys._getframe()))
         if not any(name.startswith(_RUNNERS) for name in callers):
             raise LeaseError("the test kit excludes no other process, so only pytest or unittest may enter it")

@@ -58,7 +58,7 @@ class Table(NamedTuple):
     def values(self, column: str) -> Counter[str]:
         return Counter(repr(row[self.columns.index(column)]) for row in self.rows)
 
-    def less(self, rows: Counter[str]) -> "Table":
+    def less(self, rows: Counter[str]) -> Table:
         """Without those rows, given as their repr."""
         left, kept = rows.copy(), []
         for row in self.rows:

@@ -23,7 +23,7 @@ class AccountQuery(NamedTuple):
     has_standard_quotes: bool
 
     @classmethod
-    def of(cls, option: object) -> "AccountQuery | None":
+    def of(cls, option: object) -> AccountQuery | None:
         if option is None:
             return None
         if isinstance(option, str) and re.search(r"(?is)select\b.*\bpayee\b", option):

@@ -17,7 +17,7 @@ class Minimums(NamedTuple):
     """The key is None if the seal names no currency."""
 
     @classmethod
-    def of(cls, option: object, *, has_currency: bool) -> "Minimums | None":
+    def of(cls, option: object, *, has_currency: bool) -> Minimums | None:
         """Checks a seal's option `minimum`."""
         if option is None:
             return None

@@ -2,7 +2,7 @@
 
 import enum
 from collections.abc import Sequence
-from datetime import timezone
+from datetime import UTC
 from decimal import Decimal
 from typing import Any, NamedTuple
 
@@ -37,7 +37,7 @@ class Entry(NamedTuple):
     reason: str = ""
     author: str = ""
 
-    def reversal(self) -> "Entry":
+    def reversal(self) -> Entry:
         """Returns the opposite entry, which its origin has taken."""
         amount = self.amount.copy_negate()
         return Entry(self.payee, f"~reversed/{self.key}", EntryType.REVERSAL, amount, self.origin, period=self.origin)
@@ -98,4 +98,4 @@ def key_of_unpaid_final(period: str) -> str:
 
 def timestamp() -> str:
     """Returns the present time as the books store it: in UTC and ISO 8601, to the second."""
-    return _backend.current.now().astimezone(timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+    return _backend.current.now().astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

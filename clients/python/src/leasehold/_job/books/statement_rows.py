@@ -36,7 +36,7 @@ class PayeeRange(NamedTuple):
     def values(self) -> list[str]:
         return [self.after] if self.last is None else [self.after, self.last]
 
-    def narrowed(self, driver: Any, rows: str, *values: object) -> "PayeeRange":
+    def narrowed(self, driver: Any, rows: str, *values: object) -> PayeeRange:
         """Returns the range's beginning that has about a page of those rows. `rows` is a table and a WHERE clause."""
         query = f"SELECT payee FROM {rows} AND {self.condition} ORDER BY payee LIMIT 1 OFFSET {PAGE - 1}"
         found = sql.texts(driver, query, *values, *self.values)
@@ -86,7 +86,7 @@ class StatementRows:
         insert = f"INSERT INTO {self._table} (run, {', '.join(StatementRow._fields)}) VALUES {marks} {conflict}"
         sql.change(self._driver, insert, *(value for row in rows for value in (self._run, *row)))
 
-    def move_to(self, other: "StatementRows") -> None:
+    def move_to(self, other: StatementRows) -> None:
         sql.change(self._driver, f"UPDATE {self._table} SET run = %s WHERE run = %s", other._run, self._run)
 
     def delete(self) -> None:

@@ -3,7 +3,7 @@
 import contextlib
 from collections.abc import Callable
 from dataclasses import replace
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 from ... import _messages as messages
 from ..._basis.watch import Watchers
@@ -60,7 +60,7 @@ class LateChangeCheck:
             if change:
                 log.warning("%s has finished, but %s", self._job.run_of(period.name), change)
                 # The time tells this change from an earlier one with the same words.
-                now = datetime.now(timezone.utc).isoformat(timespec="milliseconds")
+                now = datetime.now(UTC).isoformat(timespec="milliseconds")
                 late = late.with_change(change.with_suffix(messages.NOTICED_AT(now)))
         if not late.changes and digests.present == row.plan.watched_digests:
             return row.plan

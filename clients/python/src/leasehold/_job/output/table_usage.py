@@ -69,7 +69,7 @@ class TableUsage(NamedTuple):
     writes: frozenset[str] = frozenset()
 
     @classmethod
-    def of_statements(cls, targets: Iterable[str]) -> "TableUsage":
+    def of_statements(cls, targets: Iterable[str]) -> TableUsage:
         """Takes the written tables from the statements' text, for a server that does not show its locks."""
         return cls(writes=frozenset(name for name in bare_names(targets) if is_user_table(name) or name == UNSEEN))
 
@@ -77,7 +77,7 @@ class TableUsage(NamedTuple):
     def has_all_writes(self) -> bool:
         return bool(self.writes) and UNSEEN not in self.writes
 
-    def merge(self, other: "TableUsage") -> "TableUsage":
+    def merge(self, other: TableUsage) -> TableUsage:
         return TableUsage(self.reads | other.reads, self.writes | other.writes)
 
 

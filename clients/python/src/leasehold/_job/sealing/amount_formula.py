@@ -64,7 +64,7 @@ class AmountFormula:
             if self._word(opening - 1) in functions and self._word(closing + 1) != "over"
         ]
 
-    def sums_other_payees(self, table: str, columns: Collection[str], payee: "AmountFormula") -> bool:
+    def sums_other_payees(self, table: str, columns: Collection[str], payee: AmountFormula) -> bool:
         """Whether the formula is only a window, or a subquery of the same table, over the rows of several payees."""
         aggregates = [word for word in self._outer_words if word in _AGGREGATES]
         window_count = self._outer_words.count("over")

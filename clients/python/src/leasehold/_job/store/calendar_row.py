@@ -41,7 +41,7 @@ class CalendarNote(NamedTuple):
     """The last such request that the job has carried out."""
 
     @classmethod
-    def parse(cls, text: str | None) -> "CalendarNote":
+    def parse(cls, text: str | None) -> CalendarNote:
         return cls(**{name: value for name, value in parse_object(text).items() if name in cls._fields})
 
 

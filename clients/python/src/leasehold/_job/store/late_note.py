@@ -26,15 +26,15 @@ class LateNote:
     def unanswered(self) -> list[Reason]:
         return [Reason.parse(text) for code, text in self.changes.items() if code not in self.answers]
 
-    def with_change(self, change: Reason) -> "LateNote":
+    def with_change(self, change: Reason) -> LateNote:
         code = change.code or ""
         answers = {other: actor for other, actor in self.answers.items() if other != code}
         return replace(self, changes=self.changes | {code: reason_of(change)}, answers=answers)
 
-    def with_answer(self, change: Reason, actor: str) -> "LateNote":
+    def with_answer(self, change: Reason, actor: str) -> LateNote:
         return replace(self, answers=self.answers | {change.code or "": actor}, corrected=True)
 
-    def before_release(self) -> "LateNote":
+    def before_release(self) -> LateNote:
         """A change that would hold the release needs a known answer, so an operator is asked again."""
         if not self.holds:
             return self

@@ -20,7 +20,7 @@ class PartNote:
     """Whether a chunk has committed without reading the watched queries again."""
 
     @classmethod
-    def parse(cls, text: str | None, commits: int) -> "PartNote":
+    def parse(cls, text: str | None, commits: int) -> PartNote:
         """If a part has committed without a note, it counts as having written."""
         stored = parse_object(text)
         return cls(
@@ -41,7 +41,7 @@ class PartNote:
         return json.dumps(members, ensure_ascii=False)
 
     @classmethod
-    def merged(cls, notes: Iterable["PartNote"]) -> "PartNote":
+    def merged(cls, notes: Iterable[PartNote]) -> PartNote:
         """Returns what several notes say together. Each has counted the whole output, so the highest count wins."""
         total = cls()
         for note in notes:

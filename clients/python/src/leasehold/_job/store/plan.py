@@ -115,7 +115,7 @@ class Plan:
     """The JSON that the plan was read from. It may have members that only another client knows."""
 
     @classmethod
-    def parse(cls, text: str | None, first_fence: int | None) -> "Plan":
+    def parse(cls, text: str | None, first_fence: int | None) -> Plan:
         """Ignores a plan with another first fence: a client without plans has started the period over since."""
         stored = parse_object(text)
         if first_fence is None or stored.get(_KEYS["first_fence"]) != first_fence:
@@ -123,7 +123,7 @@ class Plan:
         return cls._from_json(stored)
 
     @classmethod
-    def _from_json(cls, stored: Json) -> "Plan":
+    def _from_json(cls, stored: Json) -> Plan:
         values = {name: stored[key] for name, key in _KEYS.items() if stored.get(key) is not None}
         if steps := values.get("steps"):
             values["steps"] = [Step(*step) for step in steps]

@@ -28,7 +28,7 @@ class ReleaseNote(NamedTuple):
     """Since when a release that a restore has lost may have paid the period, in seconds since 1970."""
 
     @classmethod
-    def parse(cls, text: str | None) -> "ReleaseNote":
+    def parse(cls, text: str | None) -> ReleaseNote:
         return cls(**{name: value for name, value in parse_object(text).items() if name in cls._fields})
 
     @property

@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
@@ -102,8 +103,9 @@ class FileStoresTest extends FileFixture {
 
     @Test
     void aFolderThatCannotBeListedIsAnError() throws Exception {
-        site.put("a");
-        assertThrows(FileSystemException.class, () -> site.store.list("a/b/", object -> { }));
+        Path circle = site.root.resolve("circle");
+        Files.createSymbolicLink(circle, circle);
+        assertThrows(FileSystemException.class, () -> site.store.list("circle/b/", object -> { }));
     }
 
     @Test

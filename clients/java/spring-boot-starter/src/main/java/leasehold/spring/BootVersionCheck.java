@@ -11,8 +11,8 @@ final class BootVersionCheck implements ApplicationContextInitializer<Configurab
         String version = SpringBootVersion.getVersion();
         String[] parts = version.split("\\.");
         int major = Integer.parseInt(parts[0]);
-        if (major < 3 || major == 3 && Integer.parseInt(parts[1]) < 2) {
-            throw new IllegalStateException("Leasehold's starter needs Spring Boot 3.2 or later, but this is " + version
+        if (major < 3 || major == 3 && Integer.parseInt(parts[1]) < 5) {
+            throw new IllegalStateException("Leasehold's starter needs Spring Boot 3.5 or later, but this is " + version
                     + "; upgrade it, or use leasehold-client alone");
         }
     }
