@@ -1,9 +1,10 @@
-"""Requests that Debian's confluent-kafka has no call for, in Kafka's own protocol."""
+"""Administrative requests. confluent-kafka has no call that moves partitions, so that one is in Kafka's own protocol."""
 import socket
 import struct
 
-DELETE_RECORDS = 21
-ELECT_LEADERS, PREFERRED, ELECTION_NOT_NEEDED = 43, 0, 84
+from confluent_kafka import ElectionType, KafkaError, TopicPartition
+from confluent_kafka.admin import AdminClient
+
 ALTER_PARTITION_REASSIGNMENTS = 45
 TIMEOUT_MS = 10000
 
@@ -22,13 +23,13 @@ def _receive(connection, size):
     return data
 
 
-def _ask(brokers, key, version, body, is_flexible=False):
+def _ask(brokers, key, version, body):
     host, port = brokers.split(",")[0].rsplit(":", 1)
-    request = struct.pack(">hhi", key, version, 1) + _text("tests") + (b"\0" if is_flexible else b"") + body
+    request = struct.pack(">hhi", key, version, 1) + _text("tests") + b"\0" + body
     with socket.create_connection((host, int(port)), timeout=TIMEOUT_MS / 1000) as connection:
         connection.sendall(struct.pack(">i", len(request)) + request)
         size, = struct.unpack(">i", _receive(connection, 4))
-        return _receive(connection, size)[5 if is_flexible else 4:]      # behind the correlation id (and no tags)
+        return _receive(connection, size)[5:]      # behind the correlation id (and no tags)
 
 
 class _Answer:
@@ -41,11 +42,6 @@ class _Answer:
         value, = struct.unpack_from(">" + form, self.data, self.at)
         self.at += struct.calcsize(">" + form)
         return value
-
-    def text(self):
-        size = max(0, self.number("h"))
-        self.at += size
-        return self.data[self.at - size:self.at].decode()
 
     def short(self):
         """An unsigned number of variable length."""
@@ -77,21 +73,11 @@ def _by_topic(places):
 def elect_preferred(brokers, places):
     """Each of the places (topic, partition) is led by the first of its copies from now on. Only where that is another one does it count:
     returns how many leaders moved."""
-    topics = _by_topic(places)
-    body = struct.pack(">bi", PREFERRED, len(topics))
-    for topic, partitions in topics.items():
-        body += _text(topic) + struct.pack(f">i{len(partitions)}i", len(partitions), *partitions)
-    answer = _Answer(_ask(brokers, ELECT_LEADERS, 1, body + struct.pack(">i", TIMEOUT_MS)))
-    answer.number("i")
-    error, moved = answer.number("h"), 0
-    assert error == 0, f"the broker refuses to elect leaders: error {error}"
-    for _ in range(answer.number("i")):
-        topic = answer.text()
-        for _ in range(answer.number("i")):
-            partition, error, why = answer.number("i"), answer.number("h"), answer.text()
-            assert error in (0, ELECTION_NOT_NEEDED), f"{topic}[{partition}]: error {error}, {why}"
-            moved += error == 0
-    return moved
+    admin = AdminClient({"bootstrap.servers": brokers})
+    errors = admin.elect_leaders(ElectionType.PREFERRED, [TopicPartition(*place) for place in places]).result()
+    for place, error in errors.items():
+        assert error is None or error.args[0].code() == KafkaError.ELECTION_NOT_NEEDED, f"{place}: {error}"
+    return list(errors.values()).count(None)
 
 
 def reassign(brokers, copies):
@@ -104,7 +90,7 @@ def reassign(brokers, copies):
             nodes = copies[topic, partition]
             body += struct.pack(">i", partition) + _short(len(nodes) + 1) + struct.pack(f">{len(nodes)}i", *nodes) + b"\0"
         body += b"\0"
-    answer = _Answer(_ask(brokers, ALTER_PARTITION_REASSIGNMENTS, 0, body + b"\0", is_flexible=True))
+    answer = _Answer(_ask(brokers, ALTER_PARTITION_REASSIGNMENTS, 0, body + b"\0"))
     answer.number("i")
     error, why = answer.number("h"), answer.short_text()
     assert error == 0, f"the broker refuses to move partitions: error {error}, {why}"
@@ -119,8 +105,6 @@ def reassign(brokers, copies):
 
 def delete_records(brokers, topic, partition, offset):
     """Records before the offset are gone, as after the retention. Returns the first that is left."""
-    body = (struct.pack(">i", 1) + _text(topic) + struct.pack(">iiq", 1, partition, offset) + struct.pack(">i", TIMEOUT_MS))
-    answer = _ask(brokers, DELETE_RECORDS, 1, body)
-    low, error = struct.unpack(">qh", answer[-10:])
-    assert error == 0, f"the broker refuses to delete records: error {error}"
-    return low
+    admin = AdminClient({"bootstrap.servers": brokers})
+    deletion, = admin.delete_records([TopicPartition(topic, partition, offset)]).values()
+    return deletion.result().low_watermark

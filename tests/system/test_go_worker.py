@@ -9,7 +9,6 @@ import time
 
 import pytest
 
-import conda
 from pages import ROOT
 from processes import Child, is_stopped, run
 from waiting import eventually
@@ -21,11 +20,9 @@ Inbox = runpy.run_path(ROOT / "examples/python/inbox.py")["Inbox"]
 
 @pytest.fixture(scope="module")
 def program(tmp_path_factory):
-    """Debian's Go is too old for the Kafka library."""
-    go = conda.environment("go-1.26", "go-nocgo=1.26", alternative="leave this test out") / "bin/go"
     path = tmp_path_factory.mktemp("go") / "worker"
-    settings = {"GOTOOLCHAIN": "local", "GOFLAGS": "-mod=readonly -buildvcs=false", "GOROOT": "", "CGO_ENABLED": "0"}
-    run([go, "build", "-o", path, "."], env=settings, cwd=ROOT / "examples/go")
+    settings = {"GOTOOLCHAIN": "local", "GOFLAGS": "-mod=readonly -buildvcs=false", "CGO_ENABLED": "0"}
+    run(["go", "build", "-o", path, "."], env=settings, cwd=ROOT / "examples/go")
     return path
 
 

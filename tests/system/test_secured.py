@@ -157,7 +157,7 @@ def scram(secured, broker, **more):
 
 
 # librdkafka before 2.6.1 repeats its nonce where SCRAM forbids it; Kafka 3.7.2, 3.8.1 and later refuse that as a wrong password.
-KNOWS_SCRAM = confluent_kafka.libversion()[1] >= 0x02060100
+KNOWS_SCRAM = subprocess.run(["pkg-config", "--atleast-version=2.6.1", "rdkafka"], check=False).returncode == 0
 
 
 @pytest.mark.parametrize("settings", [sasl, tls, pytest.param(scram, marks=pytest.mark.skipif(not KNOWS_SCRAM, reason="librdkafka before 2.6.1"))])

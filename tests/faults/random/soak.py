@@ -11,7 +11,6 @@ quarters of the time. Exit code 0: nothing lost, nothing doubled, no stale write
 """
 import argparse
 import contextlib
-import ctypes
 import json
 import os
 import pathlib
@@ -50,7 +49,6 @@ SAMPLE_S, TELL_S = 5, 60
 FAULT_S = (0.5, 4)
 SLEEP_S, AWAY_S, BROKER_SLEEP_S = (1, 8), (0.5, 3), (1, 2.5)
 LOSS_AT = (0.1, 0.3)         # of the run: the audit cannot compare the messages from before it
-SPARE_REFERENCES = 1_000_000
 GUARDED = f"""
   CREATE TABLE public.album (id int PRIMARY KEY, rate bigint NOT NULL);
   INSERT INTO public.album SELECT i, 0 FROM generate_series(0, {CONTRACTS - 1}) i;
@@ -362,12 +360,6 @@ def soak(build, kafka, folder, seconds, seed, tell=lambda text: None, rates=None
         return figures
 
 
-def keep_none():
-    """Each list of topics takes a reference to None that is not its own (confluent-kafka 1.7, Debian 12's): after hours there was none left, and Python ended itself."""
-    for _ in range(SPARE_REFERENCES):
-        ctypes.pythonapi.Py_IncRef(ctypes.py_object(None))
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--minutes", type=float, default=10)
@@ -375,7 +367,6 @@ def main():
     parser.add_argument("--load", type=float, default=1, help="of the usual load, for instance 0.5")
     parser.add_argument("--json")
     arguments = parser.parse_args()
-    keep_none()
     folder = tempfile.mkdtemp(prefix="lease-soak-")
     os.chmod(folder, 0o711)
     try:
