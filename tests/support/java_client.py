@@ -20,7 +20,9 @@ def classpath(*programs: Path, root: Path = ROOT) -> str:
     libraries = ":".join(str(next(folder.glob(f"{name}-[0-9]*.jar"))) for name in LIBRARIES)
     sources = [*sorted((root / SOURCES).rglob("*.java")), *programs]
     digest = hashlib.sha256(libraries.encode() + b"".join(map(Path.read_bytes, sources))).hexdigest()[:12]
-    javac = ["javac", f"-J{JVM_QUICK[0]}", "-encoding", "UTF-8", "-Xlint:all,-serial", "-Werror", "-cp", libraries]
+    javac = ["javac", f"-J{JVM_QUICK[0]}", "-encoding", "UTF-8", "-cp", libraries]
+    if root == ROOT:  # A release cannot follow the warnings of a later compiler.
+        javac += ["-Xlint:all,-serial", "-Werror"]
     classes = cached(f"java-client-{digest}", lambda target: run([*javac, "-d", target, *sources]))
     return f"{classes}:{libraries}:/usr/share/java/postgresql.jar"
 

@@ -83,6 +83,7 @@ public class Attempt {
     public final Terms terms;
     public final Ledger ledger = new Ledger();
     public final Pace pace = new Pace();
+    @SuppressWarnings("this-escape") // The constructor only stores the reference.
     public final Activity activity = new Activity(this);
     public volatile Checks checks = new Checks() { };
     /** Gets each connection on which the work may write. */

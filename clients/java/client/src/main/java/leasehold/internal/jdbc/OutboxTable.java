@@ -185,7 +185,6 @@ public class OutboxTable {
         };
     }
 
-    /** False before version 3. */
     /** The reason may be null. */
     public void remember(Connection connection, String kind, List<String> keys, String fate, String reason)
             throws SQLException {
