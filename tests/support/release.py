@@ -76,6 +76,7 @@ def build(commit: str = V0_1_0) -> Path:
         # Unoptimized, because that compiles fastest. Crash points let a test stop a program at a known step.
         options = ["-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_C_FLAGS_DEBUG=-w", "-DLEASE_CRASH_POINTS=ON"]
         options.append("-DLEASE_SYSTEM_TESTS=ON")  # Since 0.8.0, worker_probe needs this.
+        options.append("-DCMAKE_EXE_LINKER_FLAGS=-Wl,--enable-new-dtags")  # LD_LIBRARY_PATH can then replace a library.
         run(["cmake", "-S", source(commit), "-B", folder, "-G", "Ninja", *options])
         run(["cmake", "--build", folder, "--target", *TARGETS], limit=1800)
 
