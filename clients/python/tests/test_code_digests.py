@@ -14,11 +14,12 @@ FILES = {
 import functools
 from shop import tables
 from shop.constants import FEE
+lazy from shop.taxes import TAXES
 from shop.models import Sale
 calls = 0
 @functools.cache
 def share_of(amount, extra=1):
-    return amount * FEE * tables.RATES["gold"] + extra
+    return amount * FEE * tables.RATES["gold"] * TAXES["income"] + extra
 def pay(chunk):
     from .lazy import rounded
     return rounded(share_of(Sale(chunk).seller.bonus) + calls)
@@ -27,6 +28,7 @@ def unrelated():
 """,
     "constants": "FEE = 7\nOTHER = 8",
     "tables": 'RATES = {"gold": 0.7}',
+    "taxes": "TAXES = frozendict(income=0.033)",
     "lazy": "def rounded(amount):\n    return round(amount, 2)",
     "models": """
 class Sale:
@@ -62,10 +64,12 @@ def digest_in(folder, old="", new=""):
         ("extra=1", "extra=2", True),
         ("FEE = 7", "FEE = 6", True),
         ("0.7", "0.6", True),
+        ("0.033", "0.088", True),
         ("amount, 2)", "amount, 0)", True),
         ("return 100", "return 200", True),
         ("or 3", "or 4", True),
         ("calls = 0", "\n\n# This moves each line.\ncalls = 5", False),
+        ("calls = 0", "calls = len(TAXES)", False),
         ("OTHER = 8", "OTHER = 9", False),
         ("a page", "another page", False),
         ("a seller", "a vendor", False),

@@ -204,7 +204,9 @@ class Search:
             "not listed": [name for name in stored if name not in lines and site.call("read", name) not in used],
             "not missing": [name for name, sort in lines.items() if sort == "missing" and site.call("read", name)],
         }
-        assert not any(faults.values()), faults
+        names = " ".join(name for found in faults.values() for name in found).lower()
+        histories = [one.history for one in self.experiments if f"n{one.number}x" in names]
+        assert not names, f"{faults} after {histories}"
         self.seen["gone"] = sum(
             not {experiment.file, experiment.twin} <= set(stored) for experiment in self.experiments
         )

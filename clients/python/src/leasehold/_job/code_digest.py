@@ -16,11 +16,12 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping
 from decimal import Decimal
 from fractions import Fraction
-from types import CodeType, FunctionType, MethodType, ModuleType
+from types import CodeType, FunctionType, LazyImportType, MethodType, ModuleType
 from typing import Any
 
 _INSTALLED = {"site-packages", "dist-packages"}
 _SCALARS = (str, bytes, int, float, Decimal, Fraction, enum.Enum, type(None), type(...))
+_MAPPINGS = (dict, frozendict)
 _NUMBER = re.compile(r"[-+]?[\d,_]*\.?\d+ ?%?")
 # Python calls these methods of a class, although no code names them.
 _IMPLICIT_NAMES = ("__init__", "__post_init__", "__call__")
@@ -54,9 +55,10 @@ class _Search:
         for members, tried in self._namespaces.values():
             for name in (self._names - tried).intersection(members):
                 tried.add(name)
-                self._pending.append(members[name])
+                value = _imported(members[name])
+                self._pending.append(value)
                 if name.isupper():  # Any other variable may change while the program runs.
-                    self._texts.add(f"{name} = {_text_of(members[name])}")
+                    self._texts.add(f"{name} = {_text_of(value)}")
 
     def _visit(self, value: Any) -> None:
         """It asks for the value's type, because isinstance would make a lazy proxy load its object."""
@@ -76,7 +78,7 @@ class _Search:
             self._visit_module(value)
         elif issubclass(kind, type):
             self._visit_class(value)
-        elif kind is dict:  # This may be a table of formulas.
+        elif kind in _MAPPINGS:  # This may be a table of formulas.
             self._pending += [member for member in list(value.values()) if callable(member)]
         elif (kind.__module__, kind.__name__) == ("django.conf", "LazySettings"):
             self._add_namespace(value, _read_settings(value))
@@ -117,7 +119,7 @@ class _Search:
         for base in kind.__mro__:
             if self._is_own(base.__module__):
                 self._add_namespace(base, vars(base))
-                neighbors = list(vars(sys.modules[base.__module__]).values())
+                neighbors = map(_imported, list(vars(sys.modules[base.__module__]).values()))
                 self._pending += [neighbor for neighbor in neighbors if issubclass(type(neighbor), type)]
 
     def _add_namespace(self, owner: object, members: Mapping[str, Any]) -> None:
@@ -132,6 +134,14 @@ class _Search:
         return package in self._own_packages or bool(path) and _INSTALLED.isdisjoint(path.split(os.sep))
 
 
+def _imported(value: Any) -> Any:
+    """Carries out a lazy import, so that the digest is the same before and after the name's first use."""
+    if type(value) is LazyImportType:
+        with contextlib.suppress(Exception):  # The code that uses the name meets the error itself.
+            return value.resolve()
+    return value
+
+
 def _read_settings(settings: Any) -> dict[str, Any]:
     """Returns the numbers in Django's settings, also "0.25". Any other text, such as an address, may differ by host."""
     values = {name: getattr(settings._wrapped, name) for name in dir(settings._wrapped) if name.isupper()}
@@ -140,7 +150,7 @@ def _read_settings(settings: Any) -> dict[str, Any]:
 
 def _numbers_in(value: Any) -> Any:
     """Returns the value with None in place of all but its numbers and the keys of its dicts."""
-    if type(value) is dict:
+    if type(value) in _MAPPINGS:
         return {key: _numbers_in(member) for key, member in value.items()}
     if type(value) in (list, tuple):
         return [_numbers_in(member) for member in value]
@@ -166,6 +176,6 @@ def _text_of(value: Any) -> str:
         return f"({', '.join(map(_text_of, value))})"
     if kind in (set, frozenset):
         return f"({', '.join(sorted(map(_text_of, value)))})"
-    if kind is dict:
+    if kind in _MAPPINGS:
         return _text_of(list(value.items()))
     return repr(value) if issubclass(kind, _SCALARS) else ""
