@@ -244,7 +244,7 @@ class InTestCase(Stage, TestCase):
         self.assertEqual(self.kit.state("files", "default:a%20b"), "dead")
 
     def test_system_checks(self):
-        found = [(one.id, str(one.obj)) for one in checks.run_checks() if one.id.startswith("leasehold.W")]
+        found = [(one.id, str(one.obj)) for one in checks.run_checks(databases=[]) if one.id.startswith("leasehold.W")]
         self.assertEqual(found, [("leasehold.W001", "archive.Link.file"), ("leasehold.W002", "None")][: 2 - IS_SERVER])
 
     @on_a_server

@@ -134,7 +134,11 @@ class WithoutADatabase(SimpleTestCase):
         self.assertEqual(Link._meta.get_field("file").generate_filename(Link(), "a.txt"), "a.txt")
 
     def warnings(self):
-        found = {one.id.removeprefix("leasehold.") for one in checks.run_checks() if one.id.startswith("leasehold")}
+        found = {
+            one.id.removeprefix("leasehold.")
+            for one in checks.run_checks(databases=[])
+            if one.id.startswith("leasehold")
+        }
         return found - {"W001", "W002"}
 
     def test_an_untested_django_is_named(self):
@@ -153,7 +157,7 @@ class WithoutADatabase(SimpleTestCase):
             self.assertEqual(self.warnings(), {"W008"})
 
     def levels(self, name):
-        return [one.level for one in checks.run_checks() if one.id == f"leasehold.{name}"]
+        return [one.level for one in checks.run_checks(databases=[]) if one.id == f"leasehold.{name}"]
 
     def test_a_setting_for_another_field_silences_nothing(self):
         def tidy(instance, **_):
@@ -181,7 +185,7 @@ class WithoutADatabase(SimpleTestCase):
             override_settings(LEASEHOLD_SILENCED=["column_not_indexed"]),
             self.assertRaisesRegex(Exception, "a reason"),
         ):
-            checks.run_checks()
+            checks.run_checks(databases=[])
 
     def test_an_open_question_keeps_the_worker_from_starting(self):
         with mock.patch.object(Scan._meta.get_field("file"), "default", lambda: "one.png"), Kit() as kit:

@@ -137,7 +137,7 @@ class Quarantine(TransactionTestCase):
         Passport.objects.create(file="a", is_private=True)
         self.assertEqual((self.work(), vault.exists("a"), stored()), ({"restored": 1, "deleted": 1}, True, []))
         with mock.patch.dict(_files.picked, clear=True):
-            self.assertIn("leasehold.I002", [one.id for one in checks.run_checks()])
+            self.assertIn("leasehold.I002", [one.id for one in checks.run_checks(databases=[])])
 
     def test_the_quarantine_is_the_default(self):
         with override_settings():
