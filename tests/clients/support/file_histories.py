@@ -26,6 +26,10 @@ EVENTS += ["rewrite", "make private"]
 BETWEEN = ["week", "report", "restore", "purge"]
 
 
+def folded(name):
+    return unicodedata.normalize("NFC", name).lower()
+
+
 class Experiment:
     def __init__(self, number, chance):
         self.number, self.history = number, []
@@ -59,10 +63,15 @@ class Search:
         self._check_the_rest()
 
     def _end_doubts_about_rewritten_files(self):
-        """While a file is kept for a row whose new name opens nothing, its earlier content stays in the quarantine."""
+        """While a file is kept for a row whose new name opens nothing, its earlier content stays in the quarantine.
+
+        The same holds for a file whose name differs only in case or Unicode form, because both share their successors.
+        """
+        rewritten = set(map(folded, self.rewritten.values()))
         for experiment in self.experiments:
             for row, name in list(experiment.only_copies.items()):
-                if self.contents.get(name) in self.rewritten:
+                text = self.contents.get(name)
+                if text and folded(self.rewritten.get(text, text)) in rewritten:
                     self.site.call("drop", row)
                     del experiment.rows[row], experiment.only_copies[row]
 
