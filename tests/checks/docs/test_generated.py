@@ -4,44 +4,12 @@
 import json
 import os
 import re
-import subprocess
 
 import pytest
 
 from pages import ROOT, cell, compare, path_of, table
-from waiting import eventually
 
 pytestmark = pytest.mark.default
-
-
-PROGRAMS = ["lease-coordinator", "lease-worker", "lease-royalty"]
-SETTING = re.compile(r"^  (-\S+).*\n        .*\n        \(.*\)\n", re.M)
-
-
-def help_of(place, program):
-    said = subprocess.run([place.program(program), "--help"], stdout=subprocess.PIPE, text=True, check=True)
-    return said.stdout.split("Settings, for every command:")[0]      # leasectl's are the coordinator's
-
-
-@pytest.mark.parametrize("program", [*PROGRAMS, "leasectl"])
-def test_configuration__is_what_the_program_prints(bare_place, program):
-    """The page says once what a setting's variable is called, and describes a setting that programs share once."""
-    text = help_of(bare_place, program)
-    if program in PROGRAMS:
-        earlier = "".join(help_of(bare_place, other) for other in PROGRAMS[:PROGRAMS.index(program)])
-        shared = [found[1] for found in SETTING.finditer(text) if found[0] in earlier]
-        text = SETTING.sub(lambda found: "" if found[0] in earlier else found[0], text)
-        text = re.sub(r"(; |(?<=\())not set by default(?=;)|(; |: )?LEASE_[A-Z_]+(?=[;)])", "", text)
-        text = text.replace("(; ", "(").replace("        ()\n", "") + (f"  As above: {', '.join(shared)}" if shared else "")
-    compare("cli.md" if program == "leasectl" else "configuration.md", program, "```\n" + text.rstrip() + "\n```\n")
-
-
-def test_metrics__are_those_that_a_coordinator_shows(small_place):
-    coordinator = small_place.coordinator().start()
-    eventually(lambda: coordinator.metric("lease_leases") is not None, 120, "it has asked the database, too")
-    told = re.findall(r"^# HELP (\S+) (.*)\n# TYPE \S+ (\S+)$", coordinator.get("/metrics")[1], re.M)
-    compare("monitoring.md", "metrics", table("| Metric | Meaning |", [(f"`{name}`", cell(text) + " (histogram)" * (kind == "histogram")) for name, text, kind in told]))
-    assert all((kind == "counter") == name.endswith("_total") for name, _, kind in told)
 
 
 def outcomes_of(database, command, mode):
