@@ -14,9 +14,13 @@ PAYLOAD = {"amount": "70", "seal": "a" * 64}
 numbers = itertools.count(1)
 
 
-def forward(lane, payload=PAYLOAD):
-    """Requests the transfer as new work, and returns the outcome or its reason."""
-    serial = int(moment(0).timestamp()) * 10**6 + next(numbers)
+def new_serial():
+    return int(moment(0).timestamp()) * 10**6 + next(numbers)
+
+
+def forward(lane, payload=PAYLOAD, serial=None):
+    """Requests the transfer, by default as new work, and returns the outcome or its reason."""
+    serial = serial or new_serial()
     request = command(KIND, "request", "outbox", names=[NAME], payloads=[json.dumps(payload)], serials=[serial])
     (item,) = lane.items_of(lane.decide(request, at=0))
     return item.get("reason", item["outcome"])
@@ -59,6 +63,31 @@ def test_dismissed_transfer__is_listed_again_only_if_it_has_changed(lane, state,
     assert (operate(lane, "dismiss"), forward(lane)) == ("dismissed", "requested")
     attempt(lane, "fail", record | change, code=state)
     assert lane.query("SELECT state FROM lease.transfers") == [(state if change else "dropped",)]
+
+
+@pytest.mark.parametrize("is_granted", [False, True])
+def test_cancel_of_a_returned_transfer__lets_a_sender_book_the_return_that_a_restore_has_undone(lane, is_granted):
+    record, serial = {"state": "returned", "amount": "70", "payment": 2}, new_serial()
+    forward(lane, serial=serial)
+    attempt(lane, "fail", record, code="returned")
+    operate(lane, "dismiss", verdict="restore")
+    assert forward(lane, serial=serial + 1) == "requested"
+    if is_granted:
+        lane.decide(claim("slow", 1, kind=KIND), at=0)
+    assert (operate(lane, "cancel"), forward(lane, serial=serial + 1)) == ("cancelled", "requested")
+    assert attempt(lane, "fail", record, code="returned")["transfer"]["stopped"]
+    assert (lane.value("SELECT state FROM lease.transfers"), forward(lane, serial=serial + 1)) == ("dropped", "final")
+
+
+@pytest.mark.parametrize(("state", "outcome"), [("returned", "retried"), ("undecided", "out_of_step")])
+def test_retry_of_a_stopped_transfer_that_waits__ends_the_stop_unless_it_may_be_paid(lane, state, outcome):
+    forward(lane)
+    attempt(lane, "fail", {"state": state, "amount": "70", "payment": 2}, code=state)
+    assert (operate(lane, "dismiss"), forward(lane)) == ("dismissed", "requested")
+    assert operate(lane, "retry", seen="2026-01-01T00:00:00Z") == "out_of_step"
+    assert [operate(lane, "retry"), operate(lane, "retry")] == [outcome, "out_of_step"]
+    expected = "retried_after" if outcome == "retried" else "stopped"
+    assert {"retried_after", "stopped"} & attempt(lane, "release")["transfer"].keys() == {expected}
 
 
 def test_retry__passes_no_dismissal_that_its_author_has_not_seen(lane):

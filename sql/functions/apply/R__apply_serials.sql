@@ -6,6 +6,7 @@ SET LOCAL ROLE lease_owner;
 -- What becomes of each name: 'new' work, 'open' while it or its predecessor is in progress or dead, 'final', or 'unknown' with
 -- a reason. A name is unknown if the serial that would tell may have been purged, or lost in a restore. `final` has the reason
 -- 'not_begun' if the item was cancelled before its first grant. So has a transfer that stays stopped, unless nothing is due.
+-- The one repeat that begins something is that of a cancelled transfer which may still have a return to book.
 CREATE OR REPLACE FUNCTION lease.judge_serials(c lease.input, k lease.kind, p_at timestamptz)
 RETURNS TABLE (no int, verdict text, reason text) LANGUAGE plpgsql AS $$
 DECLARE
@@ -17,7 +18,7 @@ BEGIN
   SELECT q.no, CASE WHEN q.doubt IS NOT NULL THEN 'unknown' WHEN q.is_open THEN 'open' WHEN q.is_repeat OR q.is_stopped THEN 'final' ELSE 'new' END,
          coalesce(q.doubt, CASE WHEN q.is_repeat AND q.is_untouched THEN 'not_begun'
                                 WHEN q.is_stopped THEN CASE WHEN c.payloads[q.no]::json ->> 'amount' <> '0' THEN 'not_begun' END END)
-    FROM (SELECT u.no::int, s.serial = u.serial AS is_repeat, l.is_open, l.is_stopped,
+    FROM (SELECT u.no::int, s.serial = u.serial AND l.needs_sender IS NOT TRUE AS is_repeat, l.is_open, l.is_stopped,
                  l.is_untouched AND u.serial < v_jumped IS NOT TRUE AS is_untouched,
                  CASE WHEN s.serial = u.serial THEN NULL
                       WHEN s.serial > u.serial THEN 'superseded'
@@ -31,7 +32,9 @@ BEGIN
             LEFT JOIN LATERAL (SELECT x.ended_at IS NULL OR x.state = 'dead' AND x.dismissed_at IS NULL AS is_open,
                                       x.state = 'cancelled' AND x.since IS NULL AS is_untouched,
                                       CASE WHEN (x.state = 'cancelled' OR x.dismissed_at IS NOT NULL) AND lease.is_transfer(x)
-                                           THEN lease.stays_stopped(lease.read_transfer(x)) END AS is_stopped
+                                           THEN lease.stays_stopped(lease.read_transfer(x)) END AS is_stopped,
+                                      CASE WHEN x.state = 'cancelled' AND lease.is_transfer(x)
+                                           THEN lease.may_have_return_to_book(lease.read_transfer(x)) END AS needs_sender
                                  FROM lease.lease x
                                 WHERE x.lease = coalesce(b.bundle, u.name) AND x.kind = k.kind LIMIT 1) l ON true
            WHERE u.serial IS NOT NULL OFFSET 0) q;

@@ -71,6 +71,19 @@ BEGIN
 END
 $$;
 
+-- Whether a retry counts although the item has not ended. A payment by hand does, because until a Sender finds its record,
+-- only this copy would outlast a restore. So does the end of a stop, if the item only waits for a booking.
+CREATE OR REPLACE FUNCTION lease.retries_open_item(t lease.transfer_payment, l lease.lease, c lease.input) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  IF c.verdict = 'paid_elsewhere' THEN
+    RETURN l.state IN ('ready', 'held');
+  END IF;
+  RETURN l.state = 'ready' AND t.is_stopped AND c.verdict IS NULL AND c.transfer IS NULL AND c.seen IS NULL
+     AND EXISTS (SELECT FROM lease.record_states s WHERE s.state = t.state AND s.bank = 'no');
+END
+$$;
+
 -- Outcomes in order: out_of_step, if it is paid; cancelled, also while it rests; the usual refusal. If the bank may have it,
 -- it is listed as undecided.
 CREATE OR REPLACE FUNCTION lease.cancel_transfer(t lease.transfer_payment, l lease.lease, c lease.input, d lease.decision)
@@ -136,8 +149,7 @@ BEGIN
         l.health.code := 'refused';
         d := (l, lease.applied(l, 'retried', p_changes_lease => true, p_payload => lease.operator_of(c)));
       END IF;
-    WHEN c.command = 'retry' AND c.verdict = 'paid_elsewhere' AND l.state IN ('ready', 'held') THEN
-      -- The item is open, so a Sender will find the record. Until then, only this copy would outlast a restore.
+    WHEN c.command = 'retry' AND lease.retries_open_item(t, l, c) THEN
       t := lease.after_retry(t, l, c, p_at);
       t.is_reopened := false;
       d.result.outcome := 'retried';

@@ -118,6 +118,15 @@ BEGIN
 END
 $$;
 
+-- Whether an operator has stopped a transfer whose payment has come back. A restore of the application's database may have
+-- undone the booking of that return, and only a Sender can tell. It books the return, and sends nothing.
+CREATE OR REPLACE FUNCTION lease.may_have_return_to_book(t lease.transfer_payment) RETURNS boolean
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+  RETURN t.is_stopped AND t.payment > 1;
+END
+$$;
+
 -- Notes that the bank may get the transfer from now on. Returns the grant's payload, which tells the Sender what is remembered.
 CREATE OR REPLACE FUNCTION lease.grant_transfer(l lease.lease) RETURNS text
 LANGUAGE plpgsql AS $$

@@ -25,6 +25,7 @@ SAMPLES = [
     ("restored-and-adopted", "java on postgresql", 0),
     ("repeated-and-adopted", "python on postgresql", 0),
     ("upgraded-and-restored", "python on mysql", 0),
+    ("returned-and-restored", "java on mariadb", 0),
     ("purged-and-restored", "java on postgresql", 0),
     ("both-restored", "python on postgresql", 0),
     ("jumped", "python on mariadb", 5),
