@@ -41,8 +41,11 @@ static bool print(struct cli *cli, struct books *books, const char *const *param
     if (unknown.size > 0)
         cli_note(cli,
                  "%s transfers are on their way or undecided, and are left out; 'leasectl stuck' reports the "
-                 "period again if one of them turns out to differ",
+                 "period again if one of them turns out to differ. 'leasectl books payments' lists them as unknown. "
+                 "One that somebody has dismissed stays so until you decide it with 'leasectl transfer resolve'",
                  unknown.data);
+    else if (is_ok && *ret_count == 0)
+        cli_note(cli, "what the period has paid and booked is what is due");
     buf_release(&statement);
     buf_release(&unknown);
     return is_ok;
@@ -84,9 +87,7 @@ static enum cli_exit compare(struct cli *cli, struct books *books) {
     bool is_ok = books_read_released(books, &plan, &error);
     parameters[SEAL] = document_text(plan, "seal");
     is_ok = is_ok && print(cli, books, parameters, &count, &error);
-    if (is_ok && count == 0) {
-        cli_note(cli, "what the period has paid and booked is what is due");
-    } else if (is_ok && wants_booking) {
+    if (is_ok && count > 0 && wants_booking) {
         is_ok = (arguments_has(arguments, "again") || require_unanswered(books, parameters, &error)) &&
                 book(books, parameters, &error);
         if (is_ok)

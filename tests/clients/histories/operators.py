@@ -129,6 +129,19 @@ class Operator:
         self.deployment.call("release")
         return any(problem["code"] == "differences" for problem in all_problems(self.deployment.ctl))
 
+    def decide_dismissed(self):
+        """Confirms the payments that a dismissal has left undecided, if `books differences` asks for that."""
+        if "leasectl transfer resolve" not in self.deployment.ctl("books", "differences", RUN).check(YES).err:
+            return False
+        for account in map(self.accounts.get, self.read_payments()[1]):
+            if account.total:
+                sent = ["transfer", "resolve", PREFIX + account.key, "--sent"]
+                sent += ["--receipt", account.standing.receipt] if account.standing else []
+                if "--amount" in (done := self.deployment.operate(*sent)).err:
+                    done = self.deployment.operate(*sent, "--amount", account.total)
+                done.check(YES)
+        return True
+
     def book_differences(self):
         """This operator has no corrections elsewhere."""
         self.deployment.operate("books", "differences", RUN, "--book", "--again").check(YES)

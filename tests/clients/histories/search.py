@@ -434,6 +434,8 @@ class Search:
             self.work()
             said = self.deployment.recover()
         assert "done: " in said, said
+        if self.operator.decide_dismissed():
+            self.work()
         is_reported = self.operator.is_asked_to_book() or "upgrade" in self.month.steps
         booked_before = self.operator.read_entries()
         self.operator.book_differences()

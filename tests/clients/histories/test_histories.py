@@ -21,6 +21,7 @@ SAMPLES = [
     ("adopted", "java on mariadb", 5),
     ("older-backup", "python on mariadb", 0),
     ("merged", "python on postgresql", 0),
+    ("undecided-and-dismissed", "python on mariadb", 0),
     ("adopted-and-restored", "python on postgresql", 40),
     ("restored-and-adopted", "java on postgresql", 0),
     ("repeated-and-adopted", "python on postgresql", 0),
