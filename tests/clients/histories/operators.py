@@ -10,6 +10,7 @@ from leasectl import NO, YES, all_problems
 RUN, RELEASE = "settlement/pay/2026-06", "settlement/send/2026-06"
 PREFIX = f"transfers/{RUN}/"
 COMMAND_STOPS = {"a cancel", "a dismissal"}
+NOT_SENT = "the verdict that it was not sent"
 MOVED = "may have moved paid money"
 
 
@@ -96,7 +97,7 @@ class Operator:
             if self.deployment.is_released:  # In 0.9.0, this verdict also sends the transfer.
                 account.stops &= COMMAND_STOPS
             else:
-                account.stops.add("the verdict that it was not sent")
+                account.stops.add(NOT_SENT)
         elif "--amount" in done.err:
             self.follow(problem, "--sent", "--amount", account.by_hand[0])
 
@@ -164,8 +165,9 @@ class Operator:
         return paid, uncertain
 
     def _requeue(self, account):
+        """This asks for the payment by name, which the verdict alone does not."""
         self.deployment.operate("outbox", "withdraw", "transfers", f"{RUN}/{account.key}", "--requeue").check(YES)
-        account.stops -= COMMAND_STOPS
+        account.stops -= {*COMMAND_STOPS, NOT_SENT}
 
     def _take_choice(self, account):
         problem = self.listed[account.key]
