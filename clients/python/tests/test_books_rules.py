@@ -176,6 +176,16 @@ def test_correction__is_booked_once_for_its_key(released):
         assert BOOKS.statement(connection, JUNE, "ann") is None
 
 
+def test_statement__has_what_a_redone_month_has_paid(payroll):
+    months = Months(payroll, "0")
+    for step in ("06: ann 70; bo 5", "pay 06", "06: ann 60; cy 9"):
+        months.do(step)
+    with connected(payroll) as connection:
+        assert BOOKS.statement(connection, JUNE, "ann") == leasehold.Statement(0, 10, 60, 70, 0)
+        assert BOOKS.statement(connection, JUNE, "bo") == leasehold.Statement(0, 5, 0, 5, 0)
+        assert BOOKS.statement(connection, JUNE, "cy") == leasehold.Statement(0, 0, 9, 9, 0)
+
+
 @pytest.mark.parametrize(
     ("job", "options", "message"),
     [

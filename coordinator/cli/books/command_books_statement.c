@@ -72,8 +72,9 @@ const struct cli_command command_books_statement = {
     .name = "books statement",
     .usage = "KIND/JOB[/PERIOD] [--payee PAYEE]",
     .summary = "show what each payee has brought, earned, been paid and carried",
-    .help = "Brought, corrections and earned add up to paid and carried. Paid is what the period's present seal pays;\n"
-            "'leasectl books payments' shows what has left. Needs the application's database.\n",
+    .help = "Brought, corrections and earned add up to paid and carried. Paid is what the payee has got, or what is\n"
+            "due while the transfer is unpaid. What was paid above or below the amount that is due, as after a redo,\n"
+            "counts among the corrections. Needs the application's database.\n",
     .examples = "$ leasectl books statement settlement/royalties --payee 17\n  shows the payee 17 in each period\n",
     .options = (const struct argument_option[]){PAYEE_OPTION, {0}},
     .words_least = 1,

@@ -1,6 +1,6 @@
 """The books of a sealed job, in the application's own database."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from decimal import Decimal, InvalidOperation
 from typing import Any
 
@@ -32,10 +32,20 @@ class Statement:
 
     brought: Decimal
     corrections: Decimal
+    """This includes what was paid above or below the amount that is due, as after a redo."""
     earned: Decimal
     paid: Decimal
-    """What the period's seal pays. `leasectl books payments` says whether that has left."""
+    """What the payee has got. While the transfer is unpaid, it is the amount that is due."""
     carried: Decimal
+
+
+_NOTHING = Statement(Decimal(), Decimal(), Decimal(), Decimal(), Decimal())
+
+
+def _with_payment(sealed: Statement, paid: Decimal) -> Statement:
+    if paid == sealed.paid:
+        return sealed
+    return replace(sealed, corrections=EXACT.add(sealed.corrections, EXACT.subtract(paid, sealed.paid)), paid=paid)
 
 
 class Books:
@@ -93,8 +103,11 @@ class Books:
         plan = self._read_finished(driver, period)
         if not (plan and plan.has_statement):
             return None
-        rows = StatementRows(driver, f"{self._job}/{period}").read("payee = %s", _key_of(payee, currency))
-        return Statement(*map(Decimal, rows[0][1:])) if rows else None
+        run, key = f"{self._job}/{period}", _key_of(payee, currency)
+        rows = StatementRows(driver, run).read("payee = %s", key)
+        sealed = Statement(*map(Decimal, rows[0][1:])) if rows else None
+        paid = ReleasedPeriod(driver, run).read_paid(key)
+        return sealed if paid is None else _with_payment(sealed or _NOTHING, paid)
 
     def record_approval(self, connection: sql.Connection, period: str, seal: str, approver: str) -> None:
         """Call this where your own page stores an approval. The page for Django's admin does.

@@ -13,7 +13,8 @@ from .._job.store.schema import can_read
 from .._link.kafka import log
 from . import names
 from .preview import ZERO, Payment, TransferBalance
-from .states import PERHAPS_PAID, State
+from .states import PAID, PERHAPS_PAID, State
+from .transfer import UNEXPORTED
 
 
 class ReleasedPeriod:
@@ -33,6 +34,16 @@ class ReleasedPeriod:
     def read_amounts(self) -> dict[str, Decimal]:
         """Returns the amounts of the latest release."""
         return {key: Decimal(amount) for key, amount in self._select("payee, amount", "due")}
+
+    def read_paid(self, key: str) -> Decimal | None:
+        """Returns the amount that the payee has got, or None if the transfer is unpaid or waits for a batch file."""
+        if not can_read(self._driver, name_of("transfer")):
+            return None
+        query = f"SELECT state, amount, receipt FROM {name_of('transfer')} WHERE run = %s AND payee = %s"
+        for state, amount, receipt in sql.texts(self._driver, query, job_table.key_of(self._run), key):
+            if State(state) in PAID and receipt != UNEXPORTED:
+                return Decimal(amount)
+        return None
 
     def read_balances(self, plan: Plan, sealed: Mapping[str, Decimal]) -> list[TransferBalance]:
         """Returns a balance for each transfer that is in the plan's sealed amounts, or has a record."""

@@ -18,6 +18,9 @@ import leasehold.internal.money.TransferNames;
  * Immutable.
  */
 public final class Books {
+    private static final Statement NOTHING =
+            new Statement(BigDecimal.ZERO, BigDecimal.ZERO, BigDecimal.ZERO, BigDecimal.ZERO, BigDecimal.ZERO);
+
     private final Leasehold client;
     /** This store begins no transaction, because each method gets the caller's. */
     private final JobStore job;
@@ -55,7 +58,9 @@ public final class Books {
         }
         String key = TransferNames.keyOf(payee, currency);
         StatementTable.Row row = client.backend.bookTables().statements().find(connection, store.run(), key);
-        return Optional.ofNullable(row).map(Books::statementOf);
+        Optional<Statement> sealed = Optional.ofNullable(row).map(Books::statementOf);
+        BigDecimal paid = client.backend.releasedTables().readPaid(connection, store.run(), key);
+        return paid == null ? sealed : Optional.of(withPayment(sealed.orElse(NOTHING), paid));
     }
 
     public Optional<Statement> statement(Connection connection, String period, long payee, @Nullable String currency)
@@ -111,6 +116,14 @@ public final class Books {
     private static Statement statementOf(StatementTable.Row row) {
         return new Statement(new BigDecimal(row.brought()), new BigDecimal(row.corrections()),
                 new BigDecimal(row.earned()), new BigDecimal(row.paid()), new BigDecimal(row.carried()));
+    }
+
+    private static Statement withPayment(Statement sealed, BigDecimal paid) {
+        if (paid.compareTo(sealed.paid()) == 0) {
+            return sealed;
+        }
+        BigDecimal corrections = sealed.corrections().add(paid.subtract(sealed.paid()));
+        return new Statement(sealed.brought(), corrections, sealed.earned(), paid, sealed.carried());
     }
 
     private static void requireTransaction(Connection connection) throws SQLException {

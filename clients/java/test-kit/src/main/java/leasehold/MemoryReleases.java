@@ -74,6 +74,13 @@ final class MemoryReleases extends ReleasedTables {
         return records;
     }
 
+    @Override
+    public BigDecimal readPaid(Connection connection, String run, String key) {
+        TransferRow row = transfers.read(connection, run, "", key).row();
+        boolean isPaid = row != null && row.state().bank == Bank.YES;
+        return isPaid && !TransferRow.UNEXPORTED.equals(row.receipt()) ? new BigDecimal(row.amount()) : null;
+    }
+
     /** Has only the rows and columns that the approval page reads. */
     @Override
     public Query table(Connection connection, String name, Map<String, String> values) throws SQLException {

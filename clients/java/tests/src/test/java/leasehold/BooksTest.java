@@ -94,6 +94,21 @@ class BooksTest {
     }
 
     @Test
+    void aStatementHasWhatARedoneMonthHasPaid() {
+        try (var payroll = new Payroll()) {
+            new Months(payroll, "0").run("06: ann 70; bo 5, pay 06, 06: ann 60; cy 9");
+            payroll.transact(connection -> {
+                List<List<Integer>> amounts = new ArrayList<>();
+                for (String payee : List.of("ann", "bo", "cy")) {
+                    Statement one = payroll.client.books("pay").statement(connection, JUNE, payee).orElseThrow();
+                    amounts.add(List.of(one.corrections().intValue(), one.earned().intValue(), one.paid().intValue()));
+                }
+                assertEquals(List.of(List.of(10, 60, 70), List.of(5, 0, 5), List.of(0, 9, 9)), amounts);
+            });
+        }
+    }
+
+    @Test
     void aCorrectionThatNoPeriodCouldPayIsRefused() {
         try (var payroll = new Payroll()) {
             payroll.earn("ann 70 note=A");

@@ -47,6 +47,17 @@ public class ReleasedTables {
         return records;
     }
 
+    /** Returns the amount that the payee has got, or null if the transfer is unpaid or waits for a batch file. */
+    public BigDecimal readPaid(Connection connection, String run, String key) throws SQLException {
+        if (!canRead(connection)) {
+            return null;
+        }
+        String query = "SELECT amount FROM leasehold_transfer WHERE run = ? AND payee = ? "
+                + "AND state IN ('sent', 'confirmed') AND COALESCE(receipt, '') <> ?";
+        String amount = Dialect.value(connection, query, run, key, TransferRow.UNEXPORTED);
+        return amount == null ? null : new BigDecimal(amount);
+    }
+
     /** Returns a query for each payee whose payment and booked differences do not add up to what is due. */
     public Query differences(Connection connection, JobStore period, String seal, boolean onlyOverpaid)
             throws SQLException {
