@@ -2,6 +2,7 @@
 
 import contextlib
 import datetime
+import re
 
 import pytest
 
@@ -101,7 +102,8 @@ def test_purged_day__is_counted_and_listed_and_takes_a_return(aged):
     eventually(lambda: counts() == (PAYEES, 1, 0, 0, 0), 60, every=0.3)
     console = Console(aged.coordinator)
     page = console.ask("/job?kind=settlement&job=send").text
-    assert f"{day}: needs_operator" in page and 'data-name="RETURNED" class="number needs_operator">1<' in page
+    assert f"{day}: needs_operator" in page
+    assert re.search(f'data-name="RETURNED" class="number needs_operator"><a href="[^"]*{day}[^"]*">1<', page)
     assert page.index('data-name="TOTAL AMOUNT"') < page.index('data-name="SENT"')
     eventually(lambda: "Transfers wait for an operator" in console.ask("/").text, 60, every=0.5)
     aged.ctl("dismiss", name, *WHO).check(YES)

@@ -1,6 +1,7 @@
 """Each choice that `stuck` prints for a job or a transfer is run in the state that prints it, and must succeed."""
 
 import functools
+import shlex
 import tomllib
 
 import pytest
@@ -25,8 +26,19 @@ def run_each_choice(month, reach, problem):
         reach(month)
         listed = eventually(lambda: month.problems(problem), 60, f"{reach} is listed as {problem}", every=0.2)
         choices = listed[0]["choices"]
-        month.run_advice(choices[number]["command"])
+        if choices[number]["command"].startswith("leasectl recover"):
+            recover(month, choices[number]["command"])
+        else:
+            month.run_advice(choices[number]["command"])
         number, count = number + 1, len(choices)
+
+
+def recover(month, command):
+    """It exits with 1 until the job has computed the period again, and the release has confirmed it."""
+    words = shlex.split(command)[1:]
+    assert f"let the job compute {month.run} again" in month.ctl(*words).check(NO).err
+    assert (month.compute(), month.release()) == ("finished", "finished")
+    assert month.run not in month.ctl(*words).err
 
 
 def finish(month, amount=1, **options):
