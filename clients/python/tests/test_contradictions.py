@@ -93,6 +93,9 @@ class Shop:
     def earn(self):
         self.payroll.query("UPDATE earning SET amount = amount + 10")
 
+    def join(self):
+        self.payroll.query("INSERT INTO earning (id, payee, amount) VALUES (4, 'late', 1)")
+
     def lose(self):
         self.payroll.query("DELETE FROM payout WHERE period = %s", JUNE)
 

@@ -80,7 +80,15 @@ static enum cli_exit reconcile_after_two_losses(struct recover *recover, const s
     bool shows_gap = since_us < facts->remembers_us || recover_is_plan(recover);
     if (!shows_gap && !db_execute(recover->coordinator, "SELECT lease.note_forgetting()", &recover->error))
         return recover_fail(recover);
-    return reconcile(recover, queue, since_us);
+    enum cli_exit code = reconcile(recover, queue, since_us);
+    char since[CLOCK_TEXT_SIZE];
+    if (code == CLI_YES && queue->type == SETUP_TRANSFERS)
+        recover_ask(recover,
+                    "no copy has what was decided about %s after %s. Before the next run, repeat each redo since then, "
+                    "up to its release. Afterwards, record each return and each payment by hand again, and retry no "
+                    "transfer that you have stopped or paid by hand",
+                    queue->name, clock_format(since_us, since));
+    return code;
 }
 
 /* The raised mark records the operator's word, so that the next run does not ask again. */

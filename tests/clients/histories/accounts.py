@@ -36,6 +36,8 @@ class Account:
         """Why nothing may leave until a person asks for it."""
         self.is_dismissed = False
         self.dismissed_problem = None
+        self.dismissed_amount = None
+        """What the dismissed attempt had tried to pay. A redo's other amount is rightly listed again."""
         self.is_held = False
         self.faults = []
         self.answers = {}

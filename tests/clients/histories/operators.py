@@ -23,6 +23,8 @@ class Operator:
     def __init__(self, deployment, accounts):
         self.deployment, self.accounts = deployment, accounts
         self.listed, self.other_problems, self.withdrawn = {}, {}, set()
+        self.lost_by_hand = set()
+        """The accounts whose payment by hand no copy may have. They get no retry, and no second payment."""
 
     def look(self):
         """Reads `stuck`. The problems of single transfers go into `listed`, by account."""
@@ -60,7 +62,9 @@ class Operator:
     # ---- the commands among a payee's events ----
 
     def retry(self, account):
-        if self._command(account, "retry"):
+        if account.key in self.lost_by_hand:
+            self._record_again(account)
+        elif self._command(account, "retry"):
             account.stops.clear()
             account.is_dismissed, account.dismissed_problem = False, None
 
@@ -70,14 +74,18 @@ class Operator:
 
     def dismiss(self, account):
         problem = self.listed.pop(account.key, None)
+        rows = self.deployment.app.query("SELECT amount FROM leasehold_transfer WHERE payee = %s", account.key)
+        tried = int(rows[0][0]) if rows else None
         if self._command(account, "dismiss", problem=problem):
             account.stops.add("a dismissal")
             account.is_dismissed = True
             if problem and problem["problem"] in ("transfer_refused", "transfer_returned"):
-                account.dismissed_problem = problem["problem"]
+                account.dismissed_problem, account.dismissed_amount = problem["problem"], tried
 
     def by_hand(self, account):
-        if done := self._command(account, "transfer resolve", "--paid-elsewhere"):
+        if account.key in self.lost_by_hand:
+            self._record_again(account)
+        elif done := self._command(account, "transfer resolve", "--paid-elsewhere"):
             account.pay_by_hand(int(re.search(r"recorded (-?\d+) as paid elsewhere", done.err)[1]))
 
     def verdict(self, account):
@@ -163,6 +171,11 @@ class Operator:
             elif row["state"] == "unknown":
                 uncertain.add(row["payee"])
         return paid, uncertain
+
+    def _record_again(self, account):
+        paid = ["--paid-elsewhere", "--amount", sum(account.by_hand)]
+        if self.deployment.operate("transfer", "resolve", PREFIX + account.key, *paid).code == YES:
+            self.listed.pop(account.key, None)
 
     def _requeue(self, account):
         """This asks for the payment by name, which the verdict alone does not."""

@@ -136,10 +136,14 @@ class Search:
         """Returns whether there were any. If the period may be paid, the operator first reads the statement."""
         doubts = self.deployment.ctl("stuck", "--problem", problem, "-o", "json").json
         if "--paid-elsewhere" in str(doubts):
-            in_parallel(self.operator.repeat_from_statement, list(self.accounts.values()))
+            added = [one for key, one in self.accounts.items() if not self._has_record(key)]
+            in_parallel(self.operator.repeat_from_statement, added)
         for doubt in doubts[:1]:
             self.operator.follow(doubt, "--doubts").check(YES)
         return bool(doubts)
+
+    def _has_record(self, key):
+        return bool(self.deployment.app.query("SELECT 1 FROM leasehold_transfer WHERE payee = %s", key))
 
     def _store_earnings(self):
         self.earnings = []
@@ -277,6 +281,9 @@ class Search:
         self._restore_application()
         self._install_anew()
         self._forget_redo()
+        for account in self.accounts.values():
+            for payment in account.payments:
+                payment.is_return_known = False
         self._recover(is_restored=True)
         self._back_up_coordinator()
 
@@ -341,6 +348,8 @@ class Search:
                 self.deployment.start_forwarder()
                 if "the backup lacks" in answer and not forgets:
                     self._write_earnings()
+                if "repeat each redo" in answer:
+                    self._repeat_decisions()
             elif "let the job compute" in answer:
                 assert self.deployment.call("compute") == "FINISHED"
             elif "answer its doubt" in answer:
@@ -359,6 +368,13 @@ class Search:
             for key, account in self.accounts.items():
                 account.due = self.forgotten_dues.get(key, 0)
         self.forgotten_dues = None
+
+    def _repeat_decisions(self):
+        """After two losses, the operator's own notes have the redo and the payments by hand."""
+        self.operator.lost_by_hand = {key for key, account in self.accounts.items() if account.by_hand}
+        if self.due_in_dump and self.due_in_dump != {key: account.due for key, account in self.accounts.items()}:
+            self.forgotten_dues = None
+            self.redo()
 
     def _answer_other_amounts(self):
         assert self.deployment.call("release") == "NOT_READY"
@@ -408,10 +424,11 @@ class Search:
 
     def _check_dismissals(self):
         for key, problem in self.operator.listed.items():
-            is_back = problem["problem"] == self.accounts[key].dismissed_problem and not self.deployment.is_released
-            self.accounts[key].check(
-                not is_back, "Stopped stays stopped", f"the dismissed {problem['problem']} is back"
-            )
+            account = self.accounts[key]
+            is_back = problem["problem"] == account.dismissed_problem and not self.deployment.is_released
+            has_other_amount = account.due not in (0, account.dismissed_amount)
+            finding = f"the dismissed {problem['problem']} is back"
+            account.check(not is_back or has_other_amount, "Stopped stays stopped", finding)
 
     def end(self):
         """All holds and faults end, and the bank repeats its notices. At last, the operator takes each stop back."""
@@ -436,6 +453,7 @@ class Search:
         assert "done: " in said, said
         if self.operator.decide_dismissed():
             self.work()
+            self.work()  # The first attempt only enqueues a transfer that has left the outbox.
         is_reported = self.operator.is_asked_to_book() or "upgrade" in self.month.steps
         booked_before = self.operator.read_entries()
         self.operator.book_differences()

@@ -25,7 +25,7 @@ def find(driver: Any, run: str, plan: Plan) -> list[Reason]:
     if former and former["seal"] != plan.seal:
         doubts.append(messages.RESTORE_DIFFERS.reason(_describe_total(driver, run, plan), former["former"]))
     gap = read_gap(driver, plan)
-    if gap and ReleasedPeriod(driver, run).read_seal() is None:
+    if gap and _has_unreleased_payment(driver, run, plan):
         doubts.append(messages.MAY_BE_PAID.reason(gap["until"]))
     return doubts
 
@@ -34,6 +34,21 @@ def read_gap(driver: Any, plan: Plan) -> Json:
     """Returns the time of which nothing is known, if the period was due by its end."""
     gap = _read_note(driver, "~lost")
     return gap if gap and _end_of(plan) <= datetime.fromisoformat(gap["until"]) else {}
+
+
+def _has_unreleased_payment(driver: Any, run: str, plan: Plan) -> bool:
+    """The recovery has left the released transfers undecided. It knew none that a lost release or redo has added."""
+    released = ReleasedPeriod(driver, run)
+    released_seal = released.read_seal()
+    if released_seal in (None, plan.seal):
+        return released_seal is None
+    before = released.read_amounts()
+    return any(amount > 0 >= before.get(key, 0) for key, amount in _read_payable(driver, run, plan))
+
+
+def _read_payable(driver: Any, run: str, plan: Plan) -> list[tuple[str, Decimal]]:
+    rows = SealedRows(driver, run, plan).read_payable()
+    return [(key, Decimal(amount)) for key, amount in rows if not fault_of_payment(key, amount)]
 
 
 def _read_note(driver: Any, name: str) -> Json:
@@ -46,8 +61,7 @@ def _end_of(plan: Plan) -> datetime:
 
 
 def _describe_total(driver: Any, run: str, plan: Plan) -> str:
-    rows = [row for row in SealedRows(driver, run, plan).read_payable() if not fault_of_payment(*row)]
-    totals = add_up((names.currency_of(key, plan), Decimal(amount)) for key, amount in rows)
+    totals = add_up((names.currency_of(key, plan), amount) for key, amount in _read_payable(driver, run, plan))
     described = [
         names.describe_amount(f"{total:f}", currency if plan.has_currency else None)
         for currency, total in sorted(totals.items())

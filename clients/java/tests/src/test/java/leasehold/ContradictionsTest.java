@@ -63,6 +63,7 @@ class ContradictionsTest {
                     case "archive" -> payroll.query("DELETE FROM statement");
                     case "rate" -> payroll.query("UPDATE advance SET amount = amount + 1");
                     case "earn" -> payroll.query("UPDATE earning SET amount = amount + 10");
+                    case "join" -> payroll.query("INSERT INTO earning (id, payee, amount) VALUES (4, 'late', 1)");
                     case "lose" -> payroll.query("DELETE FROM payout WHERE period = ?", JUNE);
                     case "redo", "rerate" -> redo(event.equals("redo"));
                     case "restored" -> restore();

@@ -34,7 +34,7 @@ record RestoreDoubts(Connection connection, JobStore period, Plan plan) {
             doubts.add(Messages.RESTORE_DIFFERS.reason(describeTotal(), former.path("former").asText()));
         }
         Gap gap = readGap();
-        if (gap != null && new ReleasedPeriod(connection, period, tables).readSeal() == null) {
+        if (gap != null && hasUnreleasedPayment(new ReleasedPeriod(connection, period, tables))) {
             doubts.add(Messages.MAY_BE_PAID.reason(gap.until()));
         }
         return doubts;
@@ -48,6 +48,22 @@ record RestoreDoubts(Connection connection, JobStore period, Plan plan) {
         return wasDue ? new Gap(note.path("since").asLong(), until) : null;
     }
 
+    /** The recovery has left the released transfers undecided. It knew none that a lost release or redo has added. */
+    private boolean hasUnreleasedPayment(ReleasedPeriod released) throws SQLException {
+        String releasedSeal = released.readSeal();
+        if (releasedSeal == null || releasedSeal.equals(plan.seal())) {
+            return releasedSeal == null;
+        }
+        Map<String, BigDecimal> before = released.readAmounts();
+        return readPayable().stream().anyMatch(due -> new BigDecimal(due.amount()).signum() > 0
+                && before.getOrDefault(due.payee(), BigDecimal.ZERO).signum() <= 0);
+    }
+
+    private List<Due> readPayable() throws SQLException {
+        List<Due> list = Due.readAll(connection, plan.sealedRows(connection, period).amounts());
+        return list.stream().filter(due -> due.findFault() == null).toList();
+    }
+
     private JsonNode readNote(String name) throws SQLException {
         return StoredJson.positionOf(period.table().read(connection, name).get("lost"));
     }
@@ -59,11 +75,9 @@ record RestoreDoubts(Connection connection, JobStore period, Plan plan) {
 
     private String describeTotal() throws SQLException {
         Map<String, BigDecimal> totals = new TreeMap<>();
-        for (Due due : Due.readAll(connection, plan.sealedRows(connection, period).amounts())) {
-            if (due.findFault() == null) {
-                String currency = Objects.toString(TransferNames.currencyOf(due.payee(), plan), "");
-                totals.merge(currency, new BigDecimal(due.amount()), BigDecimal::add);
-            }
+        for (Due due : readPayable()) {
+            String currency = Objects.toString(TransferNames.currencyOf(due.payee(), plan), "");
+            totals.merge(currency, new BigDecimal(due.amount()), BigDecimal::add);
         }
         List<String> described = new ArrayList<>();
         totals.forEach((currency, total) -> described.add(
