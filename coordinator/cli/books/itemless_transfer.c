@@ -53,6 +53,25 @@ bool itemless_transfer_check(struct cli *cli, struct app_db *db, const char *ref
     return is_ok;
 }
 
+bool itemless_transfer_ignore_old_release(struct app_db *db, const char *reference, struct transfer_record *record,
+                                          struct error *error) {
+    if (record->seal.size == 0 || record->due.size > 0)
+        return true;
+    const char *end = reference;
+    for (int i = 0; i < 3; i++)
+        end = strchr(end + 1, '/');
+    struct buf run = BUF_INIT;
+    struct document *plan = NULL;
+    buf_append(&run, reference, (size_t)(end - reference));
+    bool is_ok = books_read_plan(db, buf_text(&run), &plan, error);
+    const char *present_seal = document_text(plan, "seal");
+    if (is_ok && (present_seal == NULL || strcmp(present_seal, buf_text(&record->seal)) != 0))
+        buf_reset(&record->seal);
+    document_free(plan);
+    buf_release(&run);
+    return is_ok;
+}
+
 /* ---- cancel and retry ---- */
 
 struct named {
@@ -89,7 +108,8 @@ static bool read_transfer(struct cli *cli, struct named *named) {
                        transfer_record_is_name(named->reference) &&
                        app_db_open(cli->options.app_database, CLI_QUERY_MS, &named->db, &named->error) &&
                        books_find(named->db, named->reference, &books, &named->error) &&
-                       transfer_record_read(named->db, named->reference, &named->record, &named->error);
+                       transfer_record_read(named->db, named->reference, &named->record, &named->error) &&
+                       itemless_transfer_ignore_old_release(named->db, named->reference, &named->record, &named->error);
     books_release(&books);
     return is_transfer;
 }

@@ -244,6 +244,8 @@ static enum cli_exit check_unreleased(struct cli *cli, struct verdict *verdict) 
 static enum cli_exit check_unpaid(struct cli *cli, struct verdict *verdict) {
     const struct transfer_record *record = &verdict->record;
     struct error error;
+    if (!itemless_transfer_ignore_old_release(verdict->db, verdict->reference, &verdict->record, &error))
+        return books_fail(cli, &error);
     if (record->seal.size > 0 && record->due.size == 0)
         return cli_fail(cli, CLI_NO, "'leasectl transfer ls' gives the names of a period's transfers",
                         "no release in this database has %s", verdict->reference);

@@ -258,6 +258,21 @@ def test_payment_by_hand_and_stop__count_before_the_release(month):
     month.await_counts(sent=4)
 
 
+def test_payment_by_hand_and_stop__count_for_a_payee_whom_a_redo_adds(month):
+    def by_hand():
+        return month.ctl("transfer", "resolve", transfer(month, "hand"), "--paid-elsewhere", "--amount", "7", *WHO)
+
+    sealed(month, {"ann": 70})
+    pay(month, sent=1)
+    assert "no release in this database" in by_hand().check(NO).err
+    month.redo({"ann": 70, "hand": 7, "fraud": 8, "ok": 9})
+    by_hand().check(YES)
+    month.ctl("cancel", transfer(month, "fraud"), *WHO).check(YES)
+    assert month.release() == "finished"
+    month.await_counts(sent=3, dropped=1)
+    assert (month.received(), month.differences()) == ({"ann": [70], "ok": [9]}, {})
+
+
 def test_stop_before_the_release__takes_back_a_retry_that_no_worker_has_seen(month):
     sealed(month, {"fraud": 1, "ok": 2})
     month.release(seal="another")
