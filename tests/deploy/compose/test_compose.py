@@ -112,7 +112,7 @@ def test_secrets_belong_to_the_owner_of_the_checkout_and_a_service_sees_only_its
     folder = f"{project}/deploy/secrets"
     assert os.stat(folder).st_mode & 0o777 == 0o700
     assert {os.stat(f"{folder}/{name}").st_uid for name in (".", *os.listdir(folder))} == {stacks.OWNER}
-    assert stack.run_in("coordinator-1", "ls", "-A", "/run/secrets") == (0, "coordinator_database\ntoken_key\n")
+    assert stack.run_in("coordinator-1", "ls", "-A", "/run/secrets") == (0, "console_token\ncoordinator_database\ntoken_key\n")
     assert stack.run_in("coordinator-1", "rm", "-f", "/run/secrets/token_key")[0] != 0
 
 
