@@ -244,8 +244,6 @@ static enum cli_exit check_unreleased(struct cli *cli, struct verdict *verdict) 
 static enum cli_exit check_unpaid(struct cli *cli, struct verdict *verdict) {
     const struct transfer_record *record = &verdict->record;
     struct error error;
-    if (!itemless_transfer_ignore_old_release(verdict->db, verdict->reference, &verdict->record, &error))
-        return books_fail(cli, &error);
     if (record->seal.size > 0 && record->due.size == 0)
         return cli_fail(cli, CLI_NO, "'leasectl transfer ls' gives the names of a period's transfers",
                         "no release in this database has %s", verdict->reference);
@@ -265,6 +263,8 @@ static enum cli_exit pay_elsewhere(struct cli *cli, struct verdict *verdict) {
     struct error error;
     if (!read_item_state(cli, verdict, &error))
         return cli_fail_with(cli, &error);
+    if (!itemless_transfer_ignore_old_release(verdict->db, verdict->reference, record, &error))
+        return books_fail(cli, &error);
     if (transfer_record_is_paid_elsewhere(record)) {
         book(cli, verdict);
         return cli_fail(cli, CLI_NO, "pay only if the operator whom 'leasectl books payments' names has not paid",
@@ -287,7 +287,8 @@ static enum cli_exit pay_elsewhere(struct cli *cli, struct verdict *verdict) {
     cli_note(cli, "recorded %s as paid elsewhere; a worker only books it, and no release sends it", payment.amount);
     if (verdict->amount != NULL)
         cli_note(cli, "if the period owes another amount, 'leasectl stuck' reports the difference after its release");
-    if (transfer_record_read(verdict->db, verdict->reference, record, &error))
+    if (transfer_record_read(verdict->db, verdict->reference, record, &error) &&
+        itemless_transfer_ignore_old_release(verdict->db, verdict->reference, record, &error))
         book(cli, verdict);
     else
         cli_note(cli, "no worker books it until you repeat this command: %s", error.message);
