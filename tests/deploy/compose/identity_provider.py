@@ -8,7 +8,7 @@ import time
 
 from processes import run
 
-AUDIENCE = "kafka"
+AUDIENCE, ISSUER = "kafka", "identity-provider"
 
 
 def encode(data):
@@ -30,7 +30,8 @@ class IdentityProvider(http.server.ThreadingHTTPServer):
 
     def token(self):
         now = int(time.time())
-        parts = ({"alg": "RS256", "kid": "1"}, {"sub": self.client, "aud": AUDIENCE, "iat": now, "exp": now + 3600})
+        claims = {"iss": ISSUER, "sub": self.client, "aud": AUDIENCE, "iat": now, "exp": now + 3600}
+        parts = ({"alg": "RS256", "kid": "1"}, claims)
         signed = ".".join(encode(json.dumps(part).encode()) for part in parts)
         signature = subprocess.check_output(["openssl", "dgst", "-sha256", "-sign", self.key], input=signed.encode())
         return f"{signed}.{encode(signature)}"

@@ -207,6 +207,7 @@ def test_a_deployment_made_with_the_released_file_keeps_its_secrets_and_grants(s
     run(["rm", "-r", folder])
     run([release.source() / "deploy/make-secrets", folder])
     before = run(["sh", "-c", "sha256sum *"], cwd=folder)
+    stack.engine.docker("tag", *(images.names_in(f"{tree}/docker-compose.yml")["kafka"] for tree in (project, release.source())))
     stack.compose("--file", release.source() / "docker-compose.yml", "--project-directory", project, "up", "--detach", "--no-build", limit=600)
     stack.wait_healthy(*COORDINATORS, limit=UP_LIMIT)
     code, grant = stack.run_in("coordinator-1", "sh", "-ec", "leasectl send settlement.start kept holder=a ttl_ms=3000000 --wait=60"

@@ -12,7 +12,7 @@ import images
 import stack
 from engine import Engine, missing
 from harness import Kafka, Place, Postgres
-from identity_provider import AUDIENCE, IdentityProvider
+from identity_provider import AUDIENCE, ISSUER, IdentityProvider
 from kafka import jars
 from system import temporary_folder
 
@@ -27,6 +27,7 @@ BROKER = {
     f"{OAUTH}.jaas.config": f"{SECURITY}.oauthbearer.OAuthBearerLoginModule required;",
     f"{OAUTH}.server.callback.handler.class": f"{SECURITY}.oauthbearer.OAuthBearerValidatorCallbackHandler",
     "sasl.oauthbearer.expected.audience": AUDIENCE,
+    "sasl.oauthbearer.expected.issuer": ISSUER,
 }
 
 
