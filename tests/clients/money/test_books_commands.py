@@ -97,9 +97,9 @@ def test_payments__outlast_a_redo_and_its_differences_are_booked_once(month):
 
 
 def test_statements__add_up_to_the_payments_after_a_redo(month):
-    month.period = "2026-05"
+    job, month.period = f"{KIND}/{month.job}", "2026-05"
     sealed(month, {"ann": 1})
-    books(month, "correct", "--payee", "ann", "--amount", "2", "--key", "bonus", *WHO, name=f"{KIND}/{month.job}").check(YES)
+    books(month, "correct", "--payee", "ann", "--amount", "2", "--key", "bonus", *WHO, name=job).check(YES)
     month.period = "2026-06"
     sealed(month, {"ann": 70, "gone": 5, "same": 3})
     pay(month, sent=3)
@@ -109,7 +109,7 @@ def test_statements__add_up_to_the_payments_after_a_redo(month):
         ["gone", "0", "5", "0", "5", "0"],
         ["same", "0", "0", "3", "3", "0"],
     ]
-    assert [row["paid"] for row in books(month, "statement", "--payee", "gone", name=f"{KIND}/{month.job}").json] == ["5"]
+    assert [row["paid"] for row in books(month, "statement", "--payee", "gone", name=job).json] == ["5"]
 
 
 def test_view__has_a_returned_payment_and_the_next(month):

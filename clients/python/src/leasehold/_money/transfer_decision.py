@@ -39,7 +39,7 @@ def begin(row: TransferRow, facts: TransferFacts) -> Step:
         return _pay_if_due(row, facts)
     if Decimal(row.amount) == 0:  # A restore has lost the amount, so nothing could be booked.
         return _leave_undecided(row)
-    # A recovery marks a transfer of which no copy knows as spent. A redo may have come before or after its payment.
+    # After two losses, a transfer counts as spent, and a redo may have come before or after its payment.
     if row.sends >= SENDS_MAX and facts.differs_from_due(row):
         return _leave_undecided(row._replace(amount="0"))
     row = row._replace(state=State.BEGUN)

@@ -76,7 +76,7 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
         if (signOf(row.amount()) == 0) { // A restore has lost the amount, so nothing could be booked.
             return recordAs(row, TransferState.UNDECIDED);
         }
-        // A recovery marks a transfer of which no copy knows as spent. A redo may have come before or after its payment.
+        // After two losses, a transfer counts as spent, and a redo may have come before or after its payment.
         if (row.sends() >= SENDS_MAX && facts.due() != null && differsFromDue(row)) {
             return recordAs(row.withAmount("0", row.currency()), TransferState.UNDECIDED);
         }
