@@ -111,6 +111,15 @@ def test_sender_that_dies_in_the_call__has_committed_that_it_began(payroll):
     assert (payroll.send(), record_of(payroll)) == ("ann=70", [["undecided", "70"]])
 
 
+def test_payment_that_both_copies_have_lost__is_found_although_the_payee_is_held(payroll):
+    payroll.seal("ann 70")
+    payroll.release()
+    note = """'{"sendable_since": 1780000000}'"""
+    payroll.query(f"UPDATE leasehold_test_job SET last_position = {note} WHERE instr(run, '~released')")
+    assert payroll.send(find=lambda _: "r-1", hold=lambda *_: "unverified") == ""
+    assert record_of(payroll) == [["sent", "70"]]
+
+
 def test_sender_that_loses_its_lease_in_find__does_not_send(payroll):
     payroll.seal("ann 70")
     payroll.release()

@@ -116,6 +116,10 @@ class HeldTransfer:
     def row_to_begin_with(self) -> TransferRow:
         """Returns the stored record, or a new one, with this attempt's fence."""
         row = self.stored_row or TransferRow()
+        # A release that both copies have lost may have paid it, so the bank is asked before `hold` can set it aside.
+        is_owed = Decimal(self.facts.due or 0) > 0
+        if not self.stored_row and is_owed and self.facts.has_find and self.release_note.sendable_since:
+            row = row._replace(state=State.BEGUN, amount=str(self.facts.due), currency=self.facts.currency)
         # leasectl writes a record without a fence, and may not have known the currency.
         if row.fence == 0 and row.currency is None and "/" in self.key:
             row = row._replace(currency=self.facts.currency)

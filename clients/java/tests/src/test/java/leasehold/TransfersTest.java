@@ -64,6 +64,17 @@ class TransfersTest {
     }
 
     @Test
+    void aPaymentThatBothCopiesHaveLostIsFoundAlthoughThePayeeIsHeld() {
+        afterRelease(payroll -> {
+            payroll.query("UPDATE leasehold_job SET last_position = ? WHERE run LIKE '%~released%'",
+                    "{\"sendable_since\": 1780000000}");
+            Sender sender = new Sender(payroll::accept).find(transfer -> "r-1").hold((connection, transfer) -> "held");
+            assertEquals("", payroll.send(sender));
+            assertEquals(List.of("sent"), payroll.query("SELECT state FROM leasehold_transfer"));
+        });
+    }
+
+    @Test
     void aSenderThatLosesItsLeaseInFindDoesNotSend() {
         afterRelease(payroll -> assertEquals("", payroll.send(new Sender(payroll::accept).find(transfer -> {
             payroll.kit.expire("transfers", REFERENCE);

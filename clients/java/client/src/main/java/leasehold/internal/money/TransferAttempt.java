@@ -190,6 +190,11 @@ public final class TransferAttempt {
                 seal, BookTables.timestamp(sealedPeriod.hooks()), marks);
         decision = new TransferDecision(facts, bank, coordinator.isRetryAfter(row.fence()));
 
+        // A release that both copies have lost may have paid it, so the bank is asked before hold can set it aside.
+        boolean mayBePaidInGap = stored == null && releaseNote.sendableSince() != Long.MAX_VALUE;
+        if (mayBePaidInGap && transfer.dueOrZero().signum() > 0 && bank.hasLookup()) {
+            return row.withState(TransferState.BEGUN).withAmount(transfer.due(), currency);
+        }
         if (row.fence() == 0 && row.currency() == null && key.contains("/")) {
             return row.withAmount(row.amount(), currency); // leasectl may not have known the currency.
         }
