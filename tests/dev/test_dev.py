@@ -201,6 +201,7 @@ def test_a_second_configuration__changes_no_compile_command(tmp_path):
     """Otherwise `./dev test` compiles again what `./dev demo` has built. Debian 13's libraries have such flags."""
     real = shutil.which("pkg-config")
     programs = stand_ins(tmp_path, pkg_config=f'case "$*" in *--cflags-only-other*) printf "%s " -isystem {tmp_path};; esac; exec {real} "$@"')
+    programs["PATH"] = f"{tmp_path}/programs:{os.environ['PATH']}"      # The toolchains need not be the system's.
 
     def configure():
         subprocess.run(["cmake", "-S", ROOT, "-B", tmp_path / "build", "-G", "Ninja"], env=programs, check=True, timeout=120)
@@ -218,7 +219,10 @@ def test_package__leaves_none_of_an_older_version(tmp_path):
     made.mkdir()
     for name in ("leasehold-tools_0.0.9_amd64.deb", "leasehold_0.0.9.cdx.json", "CMakeCache.txt"):
         (made / name).touch()
-    said = run_dev(tmp_path, "package", program=tmp_path / "dev", dpkg_query="printf installed", git="echo 1", cmake="true")
+    for name in (".venv", ".python-version", "tools"):
+        (tmp_path / name).symlink_to(ROOT / name)
+    toolchains = dict.fromkeys(("cc", "cmake", "javac", "mvn"), "echo version 99")
+    said = run_dev(tmp_path, "package", program=tmp_path / "dev", dpkg_query="printf installed", git="echo 1", **toolchains)
     assert said.returncode == 0, said.stderr
     assert {path.name for path in made.iterdir()} == {"CMakeCache.txt", "dev-build.log"}
 
