@@ -271,7 +271,7 @@ class TransferRecordsTest extends TransferFixture {
     void aRefusalSaysIfThePaymentInTheOtherCurrencyIsUncertain(String amount, String text) {
         release("ann 70", "per", "currency");
         payroll.query("INSERT INTO leasehold_transfer (run, payee, state, amount, fence, key_number, sends, failures) "
-                + "VALUES (?, 'ann/KRW', 'begun', ?, 0, 0, 25, 0)", RUN, amount);
+                + "VALUES (?, 'ann/KRW', 'begun', ?, 0, 0, 0, 0)", RUN, amount);
         payroll.startOver();
         release("ann 5 currency=USD", "per", "currency");
         payroll.send();
