@@ -99,6 +99,7 @@ def test_payments__outlast_a_redo_and_its_differences_are_booked_once(month):
 def test_statements__add_up_to_the_payments_after_a_redo(month):
     job, month.period = f"{KIND}/{month.job}", "2026-05"
     sealed(month, {"ann": 1})
+    assert month.release() == "finished"
     books(month, "correct", "--payee", "ann", "--amount", "2", "--key", "bonus", *WHO, name=job).check(YES)
     month.period = "2026-06"
     sealed(month, {"ann": 70, "gone": 5, "same": 3})
