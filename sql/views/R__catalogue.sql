@@ -38,7 +38,7 @@ CREATE OR REPLACE VIEW lease.choice_types (name, condition, command, destroys) A
   ('same_input', 'once the job''s input, rates and corrections are as they were before the restore', 'leasectl start-over %1$s --discard --new-rates%6$s %4$s', 'the period''s output, at the job''s next call'),
   ('amounts_meant', 'if the new amounts are right, or lack only corrections that you will book after the recovery; nobody is paid twice, and what was paid differently is reported afterwards', 'leasectl dismiss %1$s%8$s %4$s', NULL),
   ('paid_in_gap', 'if the bank''s statement shows that it was paid in full', 'leasectl close %9$s --paid-elsewhere %4$s', NULL),
-  ('unpaid_in_gap', 'if your Sender has find, or once you have recorded each of its payments on the bank''s statement with ''leasectl transfer resolve --paid-elsewhere''; repeat its stops and payments by hand first', 'leasectl dismiss %1$s%8$s %4$s', NULL),
+  ('unpaid_in_gap', 'if your Sender has find, or once you have recorded each of its payments on the bank''s statement with ''leasectl transfer resolve --paid-elsewhere --checked''; repeat its stops and payments by hand first', 'leasectl dismiss %1$s%8$s %4$s', NULL),
   ('marks_restored', 'once you have restored the marks, as ''leasectl explain paid_marks_lost'' shows', 'leasectl dismiss %1$s%7$s %4$s', NULL),
   ('rows_back', 'if rows have changed since the seal, once you have put them back and the job''s input has each refund once, to follow the job''s next call', 'leasectl jobs %2$s', NULL),
   ('earlier_code', 'if the period finished without a seal, once this job''s earlier code has sent it, to see that', 'leasectl jobs %2$s', NULL),

@@ -37,6 +37,12 @@ bool transfer_record_is_name(const char *reference) {
     return is_name;
 }
 
+void transfer_record_append_run(const char *reference, struct buf *run) {
+    const char *payee = NULL;
+    struct error ignored;
+    split(reference, run, &payee, &ignored);
+}
+
 /* Runs a statement that needs the columns which `leasectl apply` adds to the table of an older release. */
 static bool query_record(struct app_db *db, const char *name, const char *const *parameters, size_t count,
                          const struct app_reader *reader, struct error *error) {

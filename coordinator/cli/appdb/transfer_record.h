@@ -22,6 +22,8 @@ bool transfer_record_is_amount(const char *text);
 
 /* Whether the name has the form of a transfer's. */
 bool transfer_record_is_name(const char *reference);
+/* Appends the KIND/JOB/PERIOD of such a name. */
+void transfer_record_append_run(const char *reference, struct buf *run);
 /* `reference` is the item's name: KIND/JOB/PERIOD/PAYEE. It replaces what `record` had. */
 bool transfer_record_read(struct app_db *db, const char *reference, struct transfer_record *record, struct error *error)
     MUST_USE;

@@ -17,8 +17,8 @@ bool books_read_text(struct app_db *db, const char *query, const char *const *pa
     return app_job_query(db, cli_query(query), parameters, count, &(struct app_reader){keep_first_value, text}, error);
 }
 
-static bool read_json(struct app_db *db, const char *query, const char *run, struct document **ret_document,
-                      struct error *error) {
+bool books_read_json(struct app_db *db, const char *query, const char *run, struct document **ret_document,
+                     struct error *error) {
     struct buf text = BUF_INIT;
     *ret_document = NULL;
     bool is_ok = books_read_text(db, query, &run, 1, &text, error) &&
@@ -30,14 +30,14 @@ static bool read_json(struct app_db *db, const char *query, const char *run, str
 }
 
 bool books_read_plan(struct app_db *db, const char *run, struct document **ret_plan, struct error *error) {
-    return read_json(db, "books/plan", run, ret_plan, error);
+    return books_read_json(db, "books/plan", run, ret_plan, error);
 }
 
 /* ---- finding the job ---- */
 
 static bool read_first_period(struct books *books, struct error *error) {
     struct document *calendar = NULL;
-    bool is_ok = read_json(books->db, "books/calendar", buf_text(&books->job), &calendar, error);
+    bool is_ok = books_read_json(books->db, "books/calendar", buf_text(&books->job), &calendar, error);
     const char *first = document_text(calendar, "first");
     buf_append_text(&books->latest, first != NULL ? first : "");
     document_free(calendar);

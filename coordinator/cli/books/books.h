@@ -30,7 +30,10 @@ enum cli_exit books_fail(struct cli *cli, const struct error *error);
 /* Appends the first value of each row of the query in books/queries/. */
 bool books_read_text(struct app_db *db, const char *query, const char *const *parameters, size_t count,
                      struct buf *text, struct error *error) MUST_USE;
-/* Gives the plan of a finished period, or an empty document. Free it in either case. */
+/* Gives the JSON that the query has for the run, or an empty document. Free it in either case. */
+bool books_read_json(struct app_db *db, const char *query, const char *run, struct document **ret_document,
+                     struct error *error) MUST_USE;
+/* The same for the plan of a finished period. */
 bool books_read_plan(struct app_db *db, const char *run, struct document **ret_plan, struct error *error) MUST_USE;
 /* The same for the books' period. It is an error unless that plan's seal is the released one. */
 bool books_read_released(struct books *books, struct document **ret_plan, struct error *error) MUST_USE;

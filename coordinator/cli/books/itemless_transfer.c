@@ -57,12 +57,9 @@ bool itemless_transfer_ignore_old_release(struct app_db *db, const char *referen
                                           struct error *error) {
     if (record->seal.size == 0 || record->due.size > 0)
         return true;
-    const char *end = reference;
-    for (int i = 0; i < 3; i++)
-        end = strchr(end + 1, '/');
     struct buf run = BUF_INIT;
     struct document *plan = NULL;
-    buf_append(&run, reference, (size_t)(end - reference));
+    transfer_record_append_run(reference, &run);
     bool is_ok = books_read_plan(db, buf_text(&run), &plan, error);
     const char *present_seal = document_text(plan, "seal");
     if (is_ok && (present_seal == NULL || strcmp(present_seal, buf_text(&record->seal)) != 0))

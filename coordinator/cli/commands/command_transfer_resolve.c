@@ -7,6 +7,7 @@
 #include "coordinator/cli/books/itemless_transfer.h"
 #include "coordinator/cli/books/minor_units.h"
 #include "coordinator/cli/cli_query.h"
+#include "coordinator/cli/lost/periods.h"
 #include "coordinator/report/text.h"
 #include "coordinator/report/transfer_states.h"
 
@@ -67,6 +68,8 @@ static bool read_verdict(const struct arguments *arguments, struct verdict *verd
                          "--amount is a number such as 1200.50, and goes only with --sent or --paid-elsewhere");
     if (arguments_has(arguments, "payment") && !is(verdict, "returned"))
         return error_set(error, ERROR_REJECT, "usage", "--payment goes only with --returned");
+    if (arguments_has(arguments, "checked") && !is(verdict, "paid_elsewhere"))
+        return error_set(error, ERROR_REJECT, "usage", "--checked goes only with --paid-elsewhere");
     if (!arguments_number(arguments, "payment", 1, PAYMENT_MAX, &verdict->payment, error) ||
         !word_check_who(arguments, error) || !word_read_who(arguments, &actor, &verdict->reason, error))
         return false;
@@ -239,6 +242,30 @@ static enum cli_exit check_unreleased(struct cli *cli, struct verdict *verdict) 
     return CLI_YES;
 }
 
+/* After the loss of both copies, a record that has no answer of the bank's does not show that the payee is unpaid. */
+static enum cli_exit check_gap(struct cli *cli, const struct verdict *verdict) {
+    const struct transfer_record *record = &verdict->record;
+    bool lacks_answer = record->state.size == 0 || transfer_record_is(record, "unsent") ||
+                        transfer_record_is(record, "held") || strcmp(buf_text(&record->verdict), "stopped") == 0;
+    if (!lacks_answer || arguments_has(&cli->arguments, "checked"))
+        return CLI_YES;
+    struct buf run = BUF_INIT, until = BUF_INIT;
+    struct error error;
+    enum cli_exit code = CLI_YES;
+    transfer_record_append_run(verdict->reference, &run);
+    if (!periods_read_gap(verdict->db, buf_text(&run), &until, &error))
+        code = books_fail(cli, &error);
+    else if (until.size > 0)
+        code = cli_fail(cli, CLI_NO,
+                        "read the bank's statement, and repeat this command with --checked. If the statement has the "
+                        "payment, give its --amount and --receipt, and do not pay again",
+                        "%s may have been paid after the backup, and nothing records what was sent until %s",
+                        verdict->reference, buf_text(&until));
+    buf_release(&run);
+    buf_release(&until);
+    return code;
+}
+
 /* Returns CLI_YES if the bank certainly does not have the transfer. The record's own state decides a race with a
  * Sender. */
 static enum cli_exit check_unpaid(struct cli *cli, struct verdict *verdict) {
@@ -254,7 +281,8 @@ static enum cli_exit check_unpaid(struct cli *cli, struct verdict *verdict) {
         return fail_as_paid(cli, verdict, &verdict->item_state); /* A restore has lost its record. */
     if (!books_require_live_outbox(verdict->db, verdict->kind, &error))
         return books_fail(cli, &error);
-    return record->seal.size > 0 ? CLI_YES : check_unreleased(cli, verdict);
+    enum cli_exit code = record->seal.size > 0 ? CLI_YES : check_unreleased(cli, verdict);
+    return code == CLI_YES ? check_gap(cli, verdict) : code;
 }
 
 /* Success tells the operator to pay, so it comes exactly when this command has recorded the payment. */
@@ -438,6 +466,7 @@ const struct cli_command command_transfer_resolve = {
             {"sent", 0, NULL, "the bank has made the transfer"},
             {"not-sent", 0, NULL, "the bank has not made it, and will not"},
             {"paid-elsewhere", 0, NULL, "you pay it by hand"},
+            {"checked", 0, NULL, "with --paid-elsewhere, if it asks: you have read the bank's statement"},
             {"new-account", 0, NULL, "the payee has confirmed the changed account"},
             {"returned", 0, NULL, "the bank has returned the money"},
             {"payment", 0, "N", "with --returned: which payment of the transfer (1)"},

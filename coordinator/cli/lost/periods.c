@@ -2,7 +2,9 @@
 #include "coordinator/cli/lost/periods.h"
 
 #include "common/clock.h"
+#include "common/rfc3339.h"
 #include "coordinator/cli/appdb/app_job.h"
+#include "coordinator/cli/books/books.h"
 #include "coordinator/cli/setup_query.h"
 #include "coordinator/cli/cli_query.h"
 #include "coordinator/cli/json_build.h"
@@ -171,4 +173,30 @@ bool periods_note_gap(struct app_db *db, int64_t since_us, int64_t until_us, str
     json_t *members =
         json_pack("{s:I,s:s}", "since", (json_int_t)(since_us / 1000000), "until", clock_format(until_us, until));
     return write_note(db, "~lost", members, error);
+}
+
+static int64_t read_time(const struct document *document, const char *member, int64_t default_us) {
+    const char *text = document_text(document, member);
+    int64_t time_us = 0;
+    return text != NULL && rfc3339_parse(text, strlen(text), &time_us) == RFC3339_OK ? time_us : default_us;
+}
+
+bool periods_read_gap(struct app_db *db, const char *run, struct buf *until, struct error *error) {
+    constexpr int64_t undated_age_us = 35 * 86'400 * 1'000'000LL;
+    const char *name = strchr(run, '/');
+    struct buf release_run = BUF_INIT;
+    struct document *gap = NULL, *plan = NULL, *release = NULL;
+    buf_appendf(&release_run, "%.*s/~released%s", (int)(name - run), run, name);
+    bool is_ok = books_read_json(db, "lost/note_read", "~lost", &gap, error) &&
+                 books_read_plan(db, run, &plan, error) && books_read_plan(db, buf_text(&release_run), &release, error);
+    if (is_ok && document_has(gap, "until")) {
+        bool was_due = read_time(plan, "end", clock_wall_us() - undated_age_us) <= read_time(gap, "until", 0);
+        if (was_due || document_has(release, "sendable_since"))
+            buf_append_text(until, document_text(gap, "until"));
+    }
+    document_free(gap);
+    document_free(plan);
+    document_free(release);
+    buf_release(&release_run);
+    return is_ok;
 }

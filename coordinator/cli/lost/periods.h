@@ -34,5 +34,7 @@ bool periods_withdraw_lost(struct db *coordinator, struct app_db *db, const char
 bool periods_note_lost_seal(struct db *coordinator, struct app_db *db, const char *run, struct error *error) MUST_USE;
 /* Notes that nobody knows which periods were paid in that time. */
 bool periods_note_gap(struct app_db *db, int64_t since_us, int64_t until_us, struct error *error) MUST_USE;
+/* Appends the end of that time if the period may have been paid in it. The clients' doubt has the same rule. */
+bool periods_read_gap(struct app_db *db, const char *run, struct buf *until, struct error *error) MUST_USE;
 
 #endif

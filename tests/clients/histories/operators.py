@@ -85,7 +85,14 @@ class Operator:
     def by_hand(self, account):
         if account.key in self.lost_by_hand:
             self._record_again(account)
-        elif done := self._command(account, "transfer resolve", "--paid-elsewhere"):
+            return
+        done = self._try_command(account, "transfer resolve", "--paid-elsewhere")
+        if "--checked" in done.err and account.total:
+            self._record_again(account)
+            return
+        if "--checked" in done.err:
+            done = self._try_command(account, "transfer resolve", "--paid-elsewhere", "--checked")
+        if done.code == YES:
             account.pay_by_hand(int(re.search(r"recorded (-?\d+) as paid elsewhere", done.err)[1]))
 
     def verdict(self, account):
@@ -117,8 +124,7 @@ class Operator:
     def repeat_from_statement(self, account):
         """After two losses, records what the bank's statement and the operator's own notes show."""
         if account.by_hand or account.standing and account.bank != "lookup":
-            paid = ["--paid-elsewhere", "--amount", account.total]
-            self.deployment.operate("transfer", "resolve", PREFIX + account.key, *paid).check(YES)
+            self._record_again(account).check(YES)
         elif account.stops:
             self.deployment.operate("cancel", PREFIX + account.key).check(YES)
 
@@ -173,9 +179,12 @@ class Operator:
         return paid, uncertain
 
     def _record_again(self, account):
-        paid = ["--paid-elsewhere", "--amount", sum(account.by_hand)]
-        if self.deployment.operate("transfer", "resolve", PREFIX + account.key, *paid).code == YES:
+        paid = ["--paid-elsewhere", "--checked", "--amount", account.total]
+        paid += ["--receipt", account.standing.receipt] if account.standing else []
+        done = self.deployment.operate("transfer", "resolve", PREFIX + account.key, *paid)
+        if done.code == YES:
             self.listed.pop(account.key, None)
+        return done
 
     def _requeue(self, account):
         """This asks for the payment by name, which the verdict alone does not."""
@@ -192,16 +201,18 @@ class Operator:
             self.by_hand(account)
 
     def _command(self, account, command, *options, problem=None):
-        """Types the command as `stuck` has printed it, if it has. Returns None if the command is refused."""
+        return self._try_command(account, command, *options, problem=problem).code == YES
+
+    def _try_command(self, account, command, *options, problem=None):
+        """Types the command as `stuck` has printed it, if it has."""
         problem, word = problem or self.listed.get(account.key), options[-1] if options else command
         if problem and any(word in choice["command"].split() for choice in problem["choices"]):
             done = self.follow(problem, word)
         else:
             done = self.deployment.operate(*command.split(), PREFIX + account.key, *options)
         assert done.code in (YES, NO), done
-        if done.code == NO:
-            return None
-        self.listed.pop(account.key, None)
+        if done.code == YES:
+            self.listed.pop(account.key, None)
         return done
 
     def _payment_in_question(self, account):

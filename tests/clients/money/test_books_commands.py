@@ -259,6 +259,32 @@ def test_payment_by_hand_and_stop__count_before_the_release(month):
     month.await_counts(sent=4)
 
 
+@pytest.mark.default_for("postgresql")
+def test_payment_by_hand__needs_the_statement_if_both_copies_may_have_lost_a_payment(month, request):
+    def by_hand(payee, *more):
+        return month.ctl("transfer", "resolve", transfer(month, payee), "--paid-elsewhere", "--amount", 7, *more, *WHO)
+
+    def end_gap_at(time):
+        note = json.dumps({"since": 1, "until": time})
+        month.app.query("UPDATE leasehold_job SET last_position = %s WHERE run = '~lost'", note)
+
+    sealed(month, {"ann": 7, "bo": 7, "cy": 7})
+    assert month.release() == "finished"
+    month.app.query(
+        "INSERT INTO leasehold_job (run, part, fence, commits, state) VALUES ('~lost', 'lost', 0, 0, 'done')"
+    )
+    request.addfinalizer(lambda: month.app.query("DELETE FROM leasehold_job WHERE run = '~lost'"))
+    end_gap_at("2026-06-15T00:00:00Z")
+    by_hand("ann").check(YES)
+
+    end_gap_at("2999-01-01T00:00:00Z")
+    month.ctl("cancel", transfer(month, "cy"), *WHO).check(YES)
+    for payee in ("bo", "cy"):
+        assert "may have been paid after the backup" in by_hand(payee).check(NO).err
+    assert payments(month) == [("ann", "paid", "7")]
+    by_hand("bo", "--checked").check(YES)
+
+
 def test_payment_by_hand_and_stop__count_for_a_payee_whom_a_redo_adds(month):
     def by_hand():
         return month.ctl("transfer", "resolve", transfer(month, "hand"), "--paid-elsewhere", "--amount", "7", *WHO)
