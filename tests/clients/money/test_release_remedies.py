@@ -248,6 +248,24 @@ def test_not_sent__only_records_and_leaves_the_payment_to_another_command(month)
     assert month.received() == {"retried": [2]}
 
 
+def test_return_of_a_transfer_that_was_cancelled_too_late__is_left_out_of_a_bulk_retry(month):
+    name = f"{month.kind}/{month.run}/fraud"
+    month.bank.fate, month.bank.forgets = lambda _: "unanswered", True
+    sealed(month, {"fraud": 1})
+    assert month.release() == "finished"
+    month.payer.work(month.kind, "no")
+    month.await_counts(undecided=1)
+    month.ctl("pause", month.kind, *WHO).check(0)
+    for verb in ("retry", "cancel"):
+        month.ctl(verb, name, *WHO).check(0)
+    month.ctl("resume", month.kind, *WHO).check(0)
+    month.ctl("transfer", "resolve", name, "--sent", *WHO).check(0)
+    month.await_counts(sent=1)
+    month.ctl("transfer", "resolve", name, "--returned", *WHO).check(0)
+    month.await_counts(returned=1)
+    assert "fraud" not in month.ctl("retry", "--kind", month.kind, "--dry-run").out
+
+
 @pytest.mark.parametrize("lookup", ["yes", "no"])
 def test_bank_that_is_down__brakes_the_kind_and_kills_no_transfer(month, lookup):
     month.ctl("kind", "set", month.kind, "--brake-after", "3", "--attempts", "1").check(0)
