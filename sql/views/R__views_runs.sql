@@ -207,7 +207,11 @@ CREATE OR REPLACE VIEW lease.run_problems AS
          p.remedy::text[], coalesce(p.code, p.problem) COLLATE "C" AS code
     FROM (TABLE attempts UNION ALL TABLE reports UNION ALL TABLE late UNION ALL TABLE doubted UNION ALL TABLE zones
           UNION ALL TABLE unreleased UNION ALL TABLE refused UNION ALL TABLE overdue) p,
-         LATERAL (SELECT lease.run_choices(p.remedy::text[], p.kind, p.lease, p.job, p.command, p.code)) r (choices);
+         LATERAL (SELECT lease.run_choices(p.remedy::text[], p.kind, p.lease, p.job, p.command, p.code)) r (choices)
+   -- To close the release's period also answers whether it was paid.
+   WHERE p.code IS DISTINCT FROM 'may_be_paid' OR NOT EXISTS (
+           SELECT FROM lease.follower f JOIN lease.period_history h ON h.lease = f.job || substr(p.lease, length(p.job) + 1) AND h.kind = f.kind
+            WHERE f.after = p.job AND f.kind = p.kind HAVING bool_and(h.code IS NOT NULL AND h.code IN ('paid_elsewhere', 'abandoned')));
 COMMENT ON VIEW lease.run_problems IS 'Runs that are failed, unfinished, refused or overdue, periods that are blocked, owed, doubted or changed, and jobs that are unprotected or whose zone is unknown, with advice.';
 
 -- `fences`: of the attempts that may have written the present output, as far as the journal goes back. Those are all

@@ -70,6 +70,19 @@ def test_doubt_of_the_earlier_job__rules_out_the_redo_that_a_release_offers(lane
     assert ("redo_earlier" in remedy) == is_offered
 
 
+@pytest.mark.parametrize("is_found_by_the_release", [False, True])
+def test_period_that_may_be_paid__is_answered_by_closing_its_release(lane, is_found_by_the_release):
+    doubt, release = "it may have been paid [may_be_paid]", OLD.replace("pay", "send")
+    result = {"seal": "a" * 64} | ({} if is_found_by_the_release else {"doubts": [doubt]})
+    lane.decide(lane.grant_of(period()).says("finish", payload=json.dumps(result)))
+    lane.decide(report(release, calendar={"after": "pay"}))
+    if is_found_by_the_release:
+        lane.decide(report(code="blocked", why=doubt))
+    assert listed(lane)["may_be_paid"][1] == ["unpaid_in_gap", "paid_in_gap"]
+    assert lane.outcomes(act("cancel", release, code="paid_elsewhere")) == "cancelled"
+    assert "may_be_paid" not in listed(lane)
+
+
 def advised_dismissal(lane, code):
     choices = lane.value("SELECT choices FROM lease.run_problems WHERE lease = %s AND code = %s", (OLD, code))
     (words,) = [choice["command"].split() for choice in choices if " dismiss " in choice["command"]]

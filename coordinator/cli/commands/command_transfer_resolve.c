@@ -257,8 +257,9 @@ static enum cli_exit check_gap(struct cli *cli, const struct verdict *verdict) {
         code = books_fail(cli, &error);
     else if (until.size > 0)
         code = cli_fail(cli, CLI_NO,
-                        "read the bank's statement, and repeat this command with --checked. If the statement has the "
-                        "payment, give its --amount and --receipt, and do not pay again",
+                        "read the bank's statement. If it lacks the payment, repeat this command with --checked. If it "
+                        "has the payment, pay nothing. A Sender with find books it, after 'leasectl retry' if it is "
+                        "stopped. Without find, add --checked with its --amount and --receipt",
                         "%s may have been paid after the backup, and nothing records what was sent until %s",
                         verdict->reference, buf_text(&until));
     buf_release(&run);

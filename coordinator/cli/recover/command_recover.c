@@ -93,11 +93,12 @@ static void ask_for_lost_writes(struct recover *recover) {
     if (setup_file_find(&recover->file, SETUP_FILES) != NULL)
         recover_ask(recover, "if the application's database was restored, bring back the files that are in use again: "
                              "'manage.py restore_files', or in Spring --leasehold.files.command=restore");
-    recover_ask(recover,
-                "start the application, its workers and its forwarder. If its database was restored, enter the "
-                "lost writes again: sales and rates with their original times, accounts, holds, and only those "
-                "corrections that the first lost period had taken. Book the other corrections once this command is "
-                "done. A job whose periods were lost fails until you have repeated this command");
+    recover_ask(
+        recover,
+        "start the application, its workers and its forwarder. If its database was restored, enter the "
+        "lost writes again: sales and rates with their original times, accounts, holds, and only those "
+        "corrections that the oldest lost or redone period had taken. Book the other corrections once this command is "
+        "done. A job whose periods were lost fails until you have repeated this command");
 }
 
 static enum cli_exit run_stages(struct recover *recover) {
@@ -111,7 +112,8 @@ static enum cli_exit run_stages(struct recover *recover) {
     if (recover->has_repaired && !recover_is_plan(recover))
         ask_for_lost_writes(recover);
     if (!recover->is_waiting) {
-        cli_note(recover->cli, "done: the two databases agree. 'leasectl stuck' lists the transfers that need you");
+        cli_note(recover->cli, "done: the two databases agree. Book any lost corrections that are left, and read "
+                               "'leasectl stuck' after each job's next call");
         return CLI_YES;
     }
     if (!recover_is_plan(recover))

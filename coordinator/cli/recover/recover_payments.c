@@ -92,8 +92,8 @@ static enum cli_exit report_periods(struct recover *recover) {
         else if (period_has(rows, i, PERIOD_VERDICT, "doubted"))
             recover_ask(recover,
                         "%s has other amounts than before the restore: answer its doubt in 'leasectl stuck'. If it "
-                        "had taken an earlier period's differences, book those again and start it over. If it "
-                        "only lacks corrections, dismiss the doubt. Once this command is done, book those corrections "
+                        "had taken an earlier period's differences, book those again and start it over. If it then "
+                        "lacks only corrections, dismiss the doubt. Once this command is done, book those corrections "
                         "again and also book the period's differences, which offset what it has paid for them",
                         run);
         else if (period_has(rows, i, PERIOD_VERDICT, "unreleased"))

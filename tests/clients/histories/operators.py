@@ -88,7 +88,7 @@ class Operator:
             return
         done = self._try_command(account, "transfer resolve", "--paid-elsewhere")
         if "--checked" in done.err and account.total:
-            self._record_again(account)
+            self._book_lost_payment(account)
             return
         if "--checked" in done.err:
             done = self._try_command(account, "transfer resolve", "--paid-elsewhere", "--checked")
@@ -177,6 +177,12 @@ class Operator:
             elif row["state"] == "unknown":
                 uncertain.add(row["payee"])
         return paid, uncertain
+
+    def _book_lost_payment(self, account):
+        if account.bank != "lookup" or not account.standing:
+            self._record_again(account)
+        elif "a cancel" in account.stops:
+            self.retry(account)
 
     def _record_again(self, account):
         paid = ["--paid-elsewhere", "--checked", "--amount", account.total]

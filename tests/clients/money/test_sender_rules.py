@@ -24,15 +24,17 @@ def payee_of(number, rule):
     return f"{number:03}.{ {'-': 'blind', 'keys': 'keys'}.get(rule[2], 'asks') }.{rule[3]}"
 
 
+def period_of(rule):
+    if rule[1] == "redone":
+        return "redone"
+    return "gap" if "gap" in rule[0].split() else "2026-06"
+
+
 def prepare(month):
     """Returns the reference of each rule's transfer."""
     references = {}
-    for month.period in ("redone", "2026-06"):
-        own = {
-            payee_of(*pair): pair[1]
-            for pair in enumerate(RULES)
-            if (pair[1][1] == "redone") == (month.period == "redone")
-        }
+    for month.period in ("redone", "gap", "2026-06"):
+        own = {payee_of(*pair): pair[1] for pair in enumerate(RULES) if period_of(pair[1]) == month.period}
         month.earn({one: rule[1].replace("redone", "70") for one, rule in own.items() if rule[1] != "unsent"})
         assert (month.compute(), month.release()) == ("finished", "finished")
         for payee, (record, due, *_) in own.items():

@@ -57,6 +57,9 @@ def store_record(query, prefix, run, payee, record, fence=1):
         verdict=choose(elsewhere="paid_elsewhere", upheld="paid_elsewhere", early="stopped"),
         noticed=int(bool(sequel)) or choose(0, second=1, noticed=1, certain=1),
     )
+    if "gap" in words:
+        note, name = '{"sendable_since": 1780000000}', f"%~released/%/{run.rpartition('/')[2]}"
+        query(f"UPDATE {prefix}job SET last_position = %s WHERE run LIKE %s", note, name)
     if payment == 2:
         insert("return", payment=1, receipt="r-returned", reason="", sequel=choose(upheld="sent"))
     if sequel or choose(noticed=True, certain=True):

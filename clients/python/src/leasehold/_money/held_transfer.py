@@ -102,6 +102,7 @@ class HeldTransfer:
             currency=currency,
             is_in_outbox=is_in_outbox,
             is_retry=coordinator.is_retry_after(row.fence),
+            is_in_gap=self.release_note.sendable_since is not None,
             has_find=options.find is not None,
             keys_last=options.keys_last,
             now=tables.read_clock(driver) if options.keys_last or options.find else None,
@@ -118,7 +119,7 @@ class HeldTransfer:
         row = self.stored_row or TransferRow()
         # A release that both copies have lost may have paid it, so the bank is asked before `hold` can set it aside.
         is_owed = Decimal(self.facts.due or 0) > 0
-        if not self.stored_row and is_owed and self.facts.has_find and self.release_note.sendable_since:
+        if not self.stored_row and is_owed and self.facts.has_find and self.facts.is_in_gap:
             row = row._replace(state=State.BEGUN, amount=str(self.facts.due), currency=self.facts.currency)
         # leasectl writes a record without a fence, and may not have known the currency.
         if row.fence == 0 and row.currency is None and "/" in self.key:

@@ -40,7 +40,7 @@ def begin(row: TransferRow, facts: TransferFacts) -> Step:
     if Decimal(row.amount) == 0:  # A restore has lost the amount, so nothing could be booked.
         return _leave_undecided(row)
     # After two losses, a transfer counts as spent, and a redo may have come before or after its payment.
-    if row.sends >= SENDS_MAX and facts.differs_from_due(row):
+    if facts.is_in_gap and row.sends >= SENDS_MAX and facts.differs_from_due(row):
         return _leave_undecided(row._replace(amount="0"))
     row = row._replace(state=State.BEGUN)
     if facts.has_find:

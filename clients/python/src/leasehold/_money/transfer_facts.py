@@ -23,6 +23,8 @@ class TransferFacts(NamedTuple):
     """Whether the outbox in this database has sent the item. Otherwise it may come from a copy of the database."""
     is_retry: bool
     """Whether an operator has asked for a payment since the record was last written."""
+    is_in_gap: bool
+    """Whether both copies have lost a time in which the period may have been paid."""
     has_find: bool
     """Whether the Sender can ask the bank about a payment."""
     keys_last: float | None

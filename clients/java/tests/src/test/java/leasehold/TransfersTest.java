@@ -63,11 +63,15 @@ class TransfersTest {
         });
     }
 
+    private static void noteGap(Payroll payroll) {
+        payroll.query("UPDATE leasehold_job SET last_position = ? WHERE run LIKE '%~released%'",
+                "{\"sendable_since\": 1780000000}");
+    }
+
     @Test
     void aPaymentThatBothCopiesHaveLostIsFoundAlthoughThePayeeIsHeld() {
         afterRelease(payroll -> {
-            payroll.query("UPDATE leasehold_job SET last_position = ? WHERE run LIKE '%~released%'",
-                    "{\"sendable_since\": 1780000000}");
+            noteGap(payroll);
             Sender sender = new Sender(payroll::accept).find(transfer -> "r-1").hold((connection, transfer) -> "held");
             assertEquals("", payroll.send(sender));
             assertEquals(List.of("sent"), payroll.query("SELECT state FROM leasehold_transfer"));
@@ -318,6 +322,9 @@ class TransfersTest {
                 choose.apply(Map.of("elsewhere", "paid_elsewhere", "upheld", "paid_elsewhere", "early", "stopped"),
                         null),
                 isNoticed || payment == 2 ? 1 : 0);
+        if (words.contains("gap")) {
+            noteGap(payroll);
+        }
         String notice = "INSERT INTO leasehold_return VALUES (?, 'ann', ?, ?, 'closed', ?, ?)";
         if (payment == 2) {
             payroll.query(notice, Payroll.RUN, 1, "r-returned", null, choose.apply(Map.of("upheld", "sent"), null));

@@ -186,12 +186,13 @@ public final class TransferAttempt {
         var coordinator = new CoordinatorRecord(item.payload().path("transfer"));
         boolean mayBeSent = transfer.dueOrZero().signum() > 0 && (isPayable || transfer.hasNotices());
         AccountMarks marks = plan.accountQuery() != null && mayBeSent ? readAccountMarks(connection, plan) : null;
-        var facts = new TransferFacts(transfer.due(), currency, isInOutbox, notices, paidInOtherCurrency, coordinator,
-                seal, BookTables.timestamp(sealedPeriod.hooks()), marks);
+        boolean isInGap = releaseNote.sendableSince() != Long.MAX_VALUE;
+        var facts = new TransferFacts(transfer.due(), currency, isInOutbox, isInGap, notices, paidInOtherCurrency,
+                coordinator, seal, BookTables.timestamp(sealedPeriod.hooks()), marks);
         decision = new TransferDecision(facts, bank, coordinator.isRetryAfter(row.fence()));
 
         // A release that both copies have lost may have paid it, so the bank is asked before hold can set it aside.
-        boolean mayBePaidInGap = stored == null && releaseNote.sendableSince() != Long.MAX_VALUE;
+        boolean mayBePaidInGap = stored == null && isInGap;
         if (mayBePaidInGap && transfer.dueOrZero().signum() > 0 && bank.hasLookup()) {
             return row.withState(TransferState.BEGUN).withAmount(transfer.due(), currency);
         }

@@ -77,7 +77,7 @@ record TransferDecision(TransferFacts facts, BankMemory bank, boolean isRetry) {
             return recordAs(row, TransferState.UNDECIDED);
         }
         // After two losses, a transfer counts as spent, and a redo may have come before or after its payment.
-        if (row.sends() >= SENDS_MAX && facts.due() != null && differsFromDue(row)) {
+        if (facts.isInGap() && row.sends() >= SENDS_MAX && facts.due() != null && differsFromDue(row)) {
             return recordAs(row.withAmount("0", row.currency()), TransferState.UNDECIDED);
         }
         TransferRow begun = row.withState(TransferState.BEGUN);
