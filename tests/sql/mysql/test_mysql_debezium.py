@@ -1,8 +1,10 @@
-"""Debezium 3.1 stops at any DDL in the binary log that it cannot parse. Maven fetches its parser once."""
+"""Debezium stops at any DDL in the binary log that it cannot parse. Maven fetches its parser once."""
 
 import pathlib
 import re
 import subprocess
+
+import pytest
 
 from leasectl import YES
 from mysql import MYSQL
@@ -12,7 +14,11 @@ from processes import run
 
 FOLDER = pathlib.Path(__file__).parent / "debezium"
 KEYS = ("varchar(9)", "binary(16)", "varbinary(9)", "date", "datetime(3)", "year", "decimal(9, 2)")
-UNPARSED = "CREATE PROCEDURE p() SELECT 1 FROM t FOR UPDATE SKIP LOCKED"
+UNPARSED = {
+    "3.1.1.Final": "CREATE PROCEDURE p() SELECT 1 FROM t FOR UPDATE SKIP LOCKED",
+    "3.8.0.Final": "CREATE TABLE t (",
+}
+"""A statement at which each version stops. Existing deployments have the older one, which also parses routines."""
 
 
 def logged_ddl(server):
@@ -24,7 +30,8 @@ def logged_ddl(server):
                 yield statement
 
 
-def test_debezium__parses_all_that_is_installed(build, tmp_path):
+@pytest.mark.parametrize("version", UNPARSED)
+def test_debezium__parses_all_that_is_installed(build, tmp_path, version):
     with running_server(MYSQL, "--log-bin=log") as server:
         shop = Shop(server.create_database(), build)
         shop.database.script(SCHEMA + "CREATE TABLE paid (fence bigint)")
@@ -35,9 +42,11 @@ def test_debezium__parses_all_that_is_installed(build, tmp_path):
             shop.sql(f"CREATE TABLE k{no} (id {kind}, part int, at timestamp, PRIMARY KEY (id, part))")
             shop.guard(f"k{no}", "--type", f"k{no}", "--columns", "at")
         shop.leasectl("guard", "remove", "contract").check(YES)
-        statements = [*logged_ddl(server), UNPARSED]
+        statements = [*logged_ddl(server), UNPARSED[version]]
         (tmp_path / "ddl").write_text("\0".join(statements), encoding="utf-8")
-    run(["mvn", "-B", "-q", "-f", FOLDER / "pom.xml", "dependency:copy-dependencies", f"-DoutputDirectory={tmp_path}"])
+    properties = [f"-Ddebezium={version}", f"-DoutputDirectory={tmp_path}"]
+    run(["mvn", "-B", "-q", "-f", FOLDER / "pom.xml", "dependency:copy-dependencies", *properties])
     command = ["java", "-cp", f"{tmp_path}/*", FOLDER / "Parse.java", tmp_path / "ddl"]
     failed = subprocess.run(command, capture_output=True, encoding="utf-8", timeout=600, check=True).stdout.splitlines()
-    assert failed == [UNPARSED] and any("leasehold_outbox_settle" in statement for statement in statements)
+    assert failed == [UNPARSED[version]]
+    assert any("leasehold_outbox_settle" in statement for statement in statements)

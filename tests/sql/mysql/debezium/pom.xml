@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The class path of Parse.java. Nothing is built from this. -->
+<!-- The class path of Parse.java, for the version in the property `debezium`. Nothing is built from this. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>leasehold.tests</groupId>
@@ -10,7 +10,7 @@
     <dependency>
       <groupId>io.debezium</groupId>
       <artifactId>debezium-connector-mysql</artifactId>
-      <version>3.8.0.Final</version>
+      <version>${debezium}</version>
     </dependency>
     <dependency>
       <groupId>org.apache.kafka</groupId>
