@@ -75,7 +75,7 @@ def test_period_that_may_be_paid__is_answered_by_closing_its_release(lane, is_fo
     doubt, release = "it may have been paid [may_be_paid]", OLD.replace("pay", "send")
     result = {"seal": "a" * 64} | ({} if is_found_by_the_release else {"doubts": [doubt]})
     lane.decide(lane.grant_of(period()).says("finish", payload=json.dumps(result)))
-    lane.decide(report(release, calendar={"after": "pay"}))
+    lane.decide(report(release, release.partition("/")[2], calendar={"after": "pay"}))
     if is_found_by_the_release:
         lane.decide(report(code="blocked", why=doubt))
     assert listed(lane)["may_be_paid"][1] == ["unpaid_in_gap", "paid_in_gap"]
