@@ -37,10 +37,15 @@ class Entry(NamedTuple):
     reason: str = ""
     author: str = ""
 
-    def reversal(self) -> Entry:
-        """Returns the opposite entry, which its origin has taken."""
+    def reversal(self, *, is_origin_released: bool) -> Entry:
+        """Returns the opposite entry, which its origin normally takes.
+
+        A debt that another period has taken may not be deducted yet, so an unreleased origin does not pay it back.
+        """
+        is_debt_elsewhere = self.amount < 0 and self.period not in (OPEN, self.origin)
+        period = OPEN if is_debt_elsewhere and not is_origin_released else self.origin
         amount = self.amount.copy_negate()
-        return Entry(self.payee, f"~reversed/{self.key}", EntryType.REVERSAL, amount, self.origin, period=self.origin)
+        return Entry(self.payee, f"~reversed/{self.key}", EntryType.REVERSAL, amount, self.origin, period)
 
 
 class Entries:
@@ -57,10 +62,12 @@ class Entries:
         return schema.can_read(self._driver, self._table) and bool(sql.texts(self._driver, query, self._job))
 
     def read(self, condition: str, *values: object) -> list[Entry]:
-        query = f"SELECT payee, entry_key, type, amount, origin FROM {self._table} WHERE job = %s AND {condition}"
+        columns = "payee, entry_key, type, amount, origin, period"
+        query = f"SELECT {columns} FROM {self._table} WHERE job = %s AND {condition}"
         rows = sql.texts(self._driver, query, self._job, *values)
         return [
-            Entry(payee, key, EntryType(kind), Decimal(amount), origin) for payee, key, kind, amount, origin in rows
+            Entry(payee, key, EntryType(kind), Decimal(amount), origin, period)
+            for payee, key, kind, amount, origin, period in rows
         ]
 
     def narrow(self, payees: PayeeRange, column: str, period: str) -> PayeeRange:
@@ -84,11 +91,18 @@ class Entries:
             insert = f"INSERT INTO {self._table} ({columns}) VALUES {rows}"
             sql.change(self._driver, f"{insert} {schema.unless_present(self._driver, 'job')}", *values)
 
-    def take_open(self, period: str) -> None:
-        """What the period itself has carried is left to a later one."""
+    def take_open(self, period: str, *, has_successor: bool) -> None:
+        """What the period itself has carried is left to a later one.
+
+        A credit may make up for a successor's debt. So a period with one takes only debts and its own corrections.
+        """
         update = f"UPDATE {self._table} SET period = %s WHERE job = %s AND period = ''"
         update += " AND NOT (type = 'carried' AND origin = %s) AND entry_key <> %s"
-        sql.change(self._driver, update, period, self._job, period, key_of_unpaid_final(period))
+        values = [period, self._job, period, key_of_unpaid_final(period)]
+        if has_successor:
+            update += " AND (substr(amount, 1, 1) = '-' OR origin = %s AND type <> 'reversal')"
+            values.append(period)
+        sql.change(self._driver, update, *values)
 
 
 def key_of_unpaid_final(period: str) -> str:

@@ -78,7 +78,7 @@ class StatementWriter:
             self._rows.insert_earned(earned)
             self._reverse_corrections()
         if earned and not self._is_released:  # A paid payee would not get a further entry.
-            self._entries.take_open(self._period)
+            self._entries.take_open(self._period, has_successor=self._has_successor)
         after: str | None = ""
         while after is not None:
             payees = self._next_range(after)
@@ -104,7 +104,7 @@ class StatementWriter:
             payees = self._entries.narrow(PayeeRange(after), "origin", self._period)
             condition = f"origin = %s AND type IN ('correction', 'final') AND {payees.condition}"
             corrections = self._entries.read(condition, self._period, *payees.values)
-            self._entries.add([correction.reversal() for correction in corrections])
+            self._entries.add([one.reversal(is_origin_released=self._is_released) for one in corrections])
             after = payees.last
 
     def _next_range(self, after: str) -> PayeeRange:

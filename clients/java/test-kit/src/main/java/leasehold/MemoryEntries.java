@@ -65,10 +65,12 @@ final class MemoryEntries extends EntryTable {
     }
 
     @Override
-    public void takeOpen(Connection connection, String job, String period) {
+    public void takeOpen(Connection connection, String job, String period, boolean hasSuccessor) {
         for (Entry entry : entriesOf(job).toList()) {
+            boolean isOwnCorrection = entry.origin().equals(period) && entry.type() != Entry.Type.REVERSAL;
             boolean isLeftToLater = isSelected(entry, Selection.OPEN_CHANGES, period)
-                    || entry.key().equals(Entry.keyOfUnpaidFinal(period));
+                    || entry.key().equals(Entry.keyOfUnpaidFinal(period))
+                    || hasSuccessor && entry.amount().signum() >= 0 && !isOwnCorrection;
             if (isOpen(entry) && !isLeftToLater) {
                 var taken = new Entry(entry.payee(), entry.key(), entry.type(), entry.amount(), entry.origin(), period,
                         entry.reason(), entry.author());

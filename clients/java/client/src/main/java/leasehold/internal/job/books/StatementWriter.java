@@ -79,7 +79,7 @@ final class StatementWriter {
             reverseCorrections();
         }
         if (earned != null && !isReleased) { // A paid payee would not get a further entry.
-            entries.takeOpen(connection, job, period);
+            entries.takeOpen(connection, job, period, hasSuccessor);
         }
         PayeeRange remaining = PayeeRange.ALL;
         while (remaining != null) {
@@ -97,7 +97,8 @@ final class StatementWriter {
         PayeeRange remaining = PayeeRange.ALL;
         while (remaining != null) {
             PayeeRange page = entries.narrow(connection, job, Selection.CORRECTIONS, period, remaining);
-            addEntries(readEntries(Selection.CORRECTIONS, page).stream().map(Entry::reversed).toList());
+            List<Entry> corrections = readEntries(Selection.CORRECTIONS, page);
+            addEntries(corrections.stream().map(correction -> correction.reversed(isReleased)).toList());
             remaining = page.rest();
         }
     }

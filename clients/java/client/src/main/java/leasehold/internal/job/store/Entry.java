@@ -34,8 +34,13 @@ public record Entry(String payee, String key, Type type, BigDecimal amount, Stri
         return "~final/" + period;
     }
 
-    /** Returns the opposite of this correction, taken by the period that it is about. */
-    public Entry reversed() {
-        return new Entry(payee, "~reversed/" + key, Type.REVERSAL, amount.negate(), origin, origin, "", "");
+    /**
+     * Returns the opposite of this correction, which its origin normally takes. A debt that another period has taken
+     * may not be deducted yet, so an unreleased origin does not pay it back.
+     */
+    public Entry reversed(boolean isOriginReleased) {
+        boolean isDebtElsewhere = amount.signum() < 0 && !period.equals(OPEN) && !period.equals(origin);
+        String taker = isDebtElsewhere && !isOriginReleased ? OPEN : origin;
+        return new Entry(payee, "~reversed/" + key, Type.REVERSAL, amount.negate(), origin, taker, "", "");
     }
 }

@@ -76,11 +76,19 @@ public class EntryTable {
         }
     }
 
-    /** What the period itself has carried is left to a later one. */
-    public void takeOpen(Connection connection, String job, String period) throws SQLException {
-        Dialect.query(connection, "UPDATE leasehold_entry SET period = ? WHERE job = ? AND period = '' "
-                + "AND NOT (type = 'carried' AND origin = ?) AND entry_key <> ?", period, job, period,
-                Entry.keyOfUnpaidFinal(period));
+    /**
+     * What the period itself has carried is left to a later one. A credit may make up for a successor's debt, so a
+     * period with one takes only debts and its own corrections.
+     */
+    public void takeOpen(Connection connection, String job, String period, boolean hasSuccessor) throws SQLException {
+        String update = "UPDATE leasehold_entry SET period = ? WHERE job = ? AND period = '' "
+                + "AND NOT (type = 'carried' AND origin = ?) AND entry_key <> ?";
+        List<String> values = new ArrayList<>(List.of(period, job, period, Entry.keyOfUnpaidFinal(period)));
+        if (hasSuccessor) {
+            update += " AND (substr(amount, 1, 1) = '-' OR origin = ? AND type <> 'reversal')";
+            values.add(period);
+        }
+        Dialect.query(connection, update, values.toArray());
     }
 
     /** Returns a query for the payee of each open entry that takes back what a period has paid or carried. */
