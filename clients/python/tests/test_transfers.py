@@ -120,6 +120,16 @@ def test_payment_that_both_copies_have_lost__is_found_although_the_payee_is_held
     assert record_of(payroll) == [["sent", "70"]]
 
 
+def test_payment_by_hand_during_a_redo__is_booked_with_its_payee_and_currency(payroll):
+    booked = []
+    payroll.seal("ann 70", currency="currency")
+    payroll.release()
+    payroll.start_over()
+    transfer_rules.store_record(payroll.query, "leasehold_test_", payroll.stored(RUN), "ann/KRW", "confirmed", fence=0)
+    payroll.send(record=lambda _, transfer, __: booked.append((transfer.payee, transfer.currency)))
+    assert booked == [("ann", "KRW")]
+
+
 def test_sender_that_loses_its_lease_in_find__does_not_send(payroll):
     payroll.seal("ann 70")
     payroll.release()

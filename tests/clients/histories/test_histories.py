@@ -34,6 +34,7 @@ SAMPLES = [
     ("paused", "python on postgresql", 0),
     ("both-lost", "python on postgresql", 0),
     ("both-lost-when-sealed", "java on mariadb", 0),
+    ("paid-by-hand-in-a-redo", "java on postgresql", 0),
     ("closed", "python on mariadb", 0),
     ("closed-when-sealed", "python on postgresql", 0),
     ("rechecked", "java on postgresql", 0),

@@ -134,3 +134,22 @@ def test_transfer_whose_row_is_refused__is_resent_by_its_remedy(month):
     month.payer.work(month.kind, "no")
     month.await_counts(sent=1)
     assert month.received() == {"a": [1]}
+
+
+def test_dismissed_transfers_that_are_retried_together__do_not_deadlock(month):
+    """Their rows have left the outbox, so on MySQL each attempt locks the same gap there."""
+    payees = [f"payee-{number}" for number in range(16)]
+    month.bank.fate = lambda _: "refused"
+    released_without_a_worker(month, dict.fromkeys(payees, 1))
+    month.payer.work(month.kind, "no")
+    month.await_counts(refused=len(payees))
+    month.ctl("dismiss", "--kind", month.kind, *WHO).check(0)
+    eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 90, "the rows have left the outbox")
+    month.bank.fate = lambda _: "ok"
+    month.ctl("pause", month.kind, *WHO).check(0)
+    for payee in payees:
+        month.ctl("retry", f"{month.kind}/{month.run}/{payee}", *WHO).check(0)
+    month.ctl("resume", month.kind, *WHO).check(0)
+    month.await_counts(sent=len(payees))
+    put_off = "SELECT subject FROM lease.journal WHERE kind = %s AND event = 'released'"
+    assert month.place.database.query(put_off, [month.kind]) == []

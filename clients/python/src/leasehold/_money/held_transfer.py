@@ -121,9 +121,9 @@ class HeldTransfer:
         is_owed = Decimal(self.facts.due or 0) > 0
         if not self.stored_row and is_owed and self.facts.has_find and self.facts.is_in_gap:
             row = row._replace(state=State.BEGUN, amount=str(self.facts.due), currency=self.facts.currency)
-        # leasectl writes a record without a fence, and may not have known the currency.
+        # leasectl writes a record without a fence, and may not have known the currency. During a redo, no plan has it.
         if row.fence == 0 and row.currency is None and "/" in self.key:
-            row = row._replace(currency=self.facts.currency)
+            row = row._replace(currency=self.facts.currency or names.released_currency_of(self.key, self.release_note))
         return row._replace(fence=self._item.fence)
 
     def try_write(self, driver: Any, row: TransferRow) -> bool:

@@ -31,6 +31,11 @@ def currency_of(key: str, plan: Plan) -> str | None:
     return key.rpartition("/")[2] if plan.has_currency else None
 
 
+def released_currency_of(key: str, note: ReleaseNote) -> str | None:
+    """Returns the currency of a key that any release of the period has had."""
+    return next((code for code in note.currencies or () if code and key.endswith(f"/{code}")), None)
+
+
 def payee_of(key: str, currency: str | None) -> str:
     return key.removesuffix(f"/{currency}") if currency else key
 

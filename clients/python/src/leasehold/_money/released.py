@@ -51,13 +51,10 @@ class ReleasedPeriod:
         first = ReleasedPeriod(self._driver, release_note.run_of(self._run)).read_amounts() or released
         rows = self._select("payee, state, amount", "transfer")
         records = {key: (State(state), Decimal(amount)) for key, state, amount in rows}
-        earlier_currencies = release_note.read(self._driver, self._run).currencies or []
+        note = release_note.read(self._driver, self._run)
         balances = []
         for key in sealed.keys() | records.keys():
-            if key in sealed:
-                currency = names.currency_of(key, plan)
-            else:
-                currency = next((code for code in earlier_currencies if code and key.endswith(f"/{code}")), None)
+            currency = names.currency_of(key, plan) if key in sealed else names.released_currency_of(key, note)
             payment = Payment(f"{self._run}/{key}", names.payee_of(key, currency), sealed.get(key, ZERO), currency)
             state, recorded = records.get(key, (State.UNSENT, ZERO))
             if state in PERHAPS_PAID and not recorded:  # A restore has lost the amount.

@@ -75,6 +75,8 @@ class TransferAttempt:
                     step = self._ask_hold(opened, step)
                     unanswered_hold = None
                 self._take_over(opened.driver, step)
+            if step is ENQUEUE_AGAIN:
+                self._enqueue_again()
             return step
         except Exception as error:
             if unanswered_hold is None or isinstance(error, LeaseLost):
@@ -84,9 +86,12 @@ class TransferAttempt:
             self._take_over(opened.driver, step)
         return step
 
+    def _enqueue_again(self) -> None:
+        """On MySQL, the first transaction has locked the gap of the missing row, so two inserts would deadlock."""
+        with self._transaction() as opened:
+            self._held.enqueue_again(opened.driver)
+
     def _take_over(self, driver: Any, step: Step) -> None:
-        if step is ENQUEUE_AGAIN:
-            self._held.enqueue_again(driver)
         if step.row is None:
             return
         outbox.current().begin_one(driver, self._item.kind, self._item.name)  # This also makes the commit durable.

@@ -79,6 +79,21 @@ class TransfersTest {
     }
 
     @Test
+    void aPaymentByHandDuringARedoIsBookedWithItsPayeeAndCurrency() {
+        try (var payroll = new Payroll()) {
+            payroll.seal("ann 70", "amount", "per", "currency");
+            payroll.release();
+            payroll.startOver();
+            storeRecord(payroll, "confirmed", 0);
+            payroll.query("UPDATE leasehold_transfer SET payee = 'ann/KRW'");
+            List<String> booked = new ArrayList<>();
+            payroll.send(new Sender(payroll::accept)
+                    .record((connection, transfer, receipt) -> booked.add(transfer.payee() + transfer.currency())));
+            assertEquals(List.of("annKRW"), booked);
+        }
+    }
+
+    @Test
     void aSenderThatLosesItsLeaseInFindDoesNotSend() {
         afterRelease(payroll -> assertEquals("", payroll.send(new Sender(payroll::accept).find(transfer -> {
             payroll.kit.expire("transfers", REFERENCE);

@@ -44,12 +44,13 @@ record ReleasedPeriod(Connection connection, JobStore store, ReleasedTables tabl
         Map<String, BigDecimal> kept = tables.readAmounts(connection, store.ofReleaseNote().run());
         Map<String, BigDecimal> first = kept.isEmpty() ? released : kept;
         Map<String, Recorded> records = tables.readRecords(connection, store.run());
-        List<String> currencies = ReleaseNote.of(store.ofReleaseNote().readPeriod(connection)).currencies();
+        ReleaseNote note = ReleaseNote.of(store.ofReleaseNote().readPeriod(connection));
         Set<String> keys = new TreeSet<>(sealed.keySet());
         keys.addAll(records.keySet());
         List<TransferBalance> balances = new ArrayList<>();
         for (String key : keys) {
-            String currency = sealed.containsKey(key) ? TransferNames.currencyOf(key, plan) : endingOf(key, currencies);
+            String currency = sealed.containsKey(key) ? TransferNames.currencyOf(key, plan)
+                    : TransferNames.releasedCurrencyOf(key, note);
             BigDecimal amount = sealed.getOrDefault(key, BigDecimal.ZERO);
             var payment = new Payment(store.run() + "/" + key, TransferNames.payeeOf(key, currency), amount, currency);
             BigDecimal releasedAmount = released.getOrDefault(key, BigDecimal.ZERO);
@@ -65,15 +66,5 @@ record ReleasedPeriod(Connection connection, JobStore store, ReleasedTables tabl
             amount = released.signum() != 0 ? released : sealed.amount();
         }
         return new TransferBalance(sealed, released, recorded.state(), amount, first);
-    }
-
-    /** Returns the currency with which a key of an earlier seal ends, or null. */
-    private static String endingOf(String key, List<String> currencies) {
-        for (String currency : currencies) {
-            if (!currency.equals(ReleaseNote.NO_CURRENCY) && key.endsWith("/" + currency)) {
-                return currency;
-            }
-        }
-        return null;
     }
 }

@@ -94,6 +94,9 @@ public final class TransferAttempt {
     public TransferOutcome run() {
         try {
             begin();
+            if (step == TransferStep.ENQUEUE_AGAIN) {
+                enqueueAgain();
+            }
             while (step.call() != null) {
                 step = step.callsBank() ? askBank() : askApplication();
                 if (!step.isBooking() && step.row() != null && !step.row().equals(stored)) {
@@ -157,6 +160,12 @@ public final class TransferAttempt {
         }
     }
 
+    /** On MySQL, the first transaction has locked the gap of the missing row, so two inserts would deadlock. */
+    private void enqueueAgain() {
+        sealedPeriod.transact(item, transaction -> outbox.store(transaction.connection(), item.kind(),
+                List.of(item.name()), nextPayload(), Duration.ZERO));
+    }
+
     /** Reads all facts, makes the {@link #decision} from them, and returns the transfer's record. */
     private TransferRow read(Connection connection) throws SQLException {
         boolean isInOutbox = outbox.lockOne(connection, item.kind(), item.name());
@@ -196,8 +205,10 @@ public final class TransferAttempt {
         if (mayBePaidInGap && transfer.dueOrZero().signum() > 0 && bank.hasLookup()) {
             return row.withState(TransferState.BEGUN).withAmount(transfer.due(), currency);
         }
+        // leasectl writes a record without a fence, and may not have known the currency. During a redo, no plan has it.
         if (row.fence() == 0 && row.currency() == null && key.contains("/")) {
-            return row.withAmount(row.amount(), currency); // leasectl may not have known the currency.
+            String known = currency != null ? currency : TransferNames.releasedCurrencyOf(key, releaseNote);
+            return row.withAmount(row.amount(), known);
         }
         return row;
     }
@@ -300,9 +311,6 @@ public final class TransferAttempt {
         if (next.row() != null) {
             outbox.beginOne(connection, item.kind(), item.name()); // This also makes the commit durable.
             write(connection, next.row());
-        }
-        if (next == TransferStep.ENQUEUE_AGAIN) {
-            outbox.store(connection, item.kind(), List.of(item.name()), nextPayload(), Duration.ZERO);
         }
         if (next.end() == TransferState.HELD) {
             // The item ends and is enqueued anew, so that it takes no place among the forwarder's open rows.

@@ -58,6 +58,13 @@ public final class TransferNames {
         return plan.hasCurrency() ? key.substring(key.lastIndexOf('/') + 1) : null;
     }
 
+    /** Returns the currency of a key that any release of the period has had, or null. */
+    static String releasedCurrencyOf(String key, ReleaseNote note) {
+        return note.currencies().stream()
+                .filter(code -> !code.equals(ReleaseNote.NO_CURRENCY) && key.endsWith("/" + code))
+                .findFirst().orElse(null);
+    }
+
     static String payeeOf(String key, String currency) {
         return currency != null && key.endsWith("/" + currency) ? key.substring(0, key.lastIndexOf('/')) : key;
     }
