@@ -194,9 +194,13 @@ static enum cli_exit decide(struct cli *cli, struct verdict *verdict) {
     bool is_repeated = is_stored(verdict);
     struct error error;
     if (!is_repeated && !transfer_record_is(record, "undecided")) {
-        if (record->seal.size == 0 || !read_item_state(cli, verdict, &error) || !item_is(verdict, "undecided"))
+        if (record->seal.size == 0 || !read_item_state(cli, verdict, &error))
             return fail_as_decided(cli, verdict);
-        if (!transfer_record_is(record, "begun"))
+        /* A cancel leaves the record begun, and a dismissal then drops the undecided item. */
+        bool is_begun = transfer_record_is(record, "begun");
+        if (!item_is(verdict, "undecided") && !(is_begun && item_is(verdict, "dropped")))
+            return fail_as_decided(cli, verdict);
+        if (!is_begun)
             return verdict->is_stopped ? follow_record(cli, verdict) : fail_as_decided(cli, verdict);
     }
     enum cli_exit code = is_repeated ? CLI_YES : store_answer(cli, verdict);

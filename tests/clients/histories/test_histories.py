@@ -35,6 +35,7 @@ SAMPLES = [
     ("both-lost", "python on postgresql", 0),
     ("both-lost-when-sealed", "java on mariadb", 0),
     ("paid-by-hand-in-a-redo", "java on postgresql", 0),
+    ("cancelled-and-dismissed", "python on postgresql", 0),
     ("closed", "python on mariadb", 0),
     ("closed-when-sealed", "python on postgresql", 0),
     ("rechecked", "java on postgresql", 0),
