@@ -248,6 +248,7 @@ def test_not_sent__only_records_and_leaves_the_payment_to_another_command(month)
     assert month.received() == {"retried": [2]}
 
 
+@pytest.mark.default_for("postgresql-django")
 def test_return_of_a_transfer_that_was_cancelled_too_late__is_left_out_of_a_bulk_retry(month):
     name = f"{month.kind}/{month.run}/fraud"
     month.bank.fate, month.bank.forgets = lambda _: "unanswered", True
