@@ -60,6 +60,13 @@ def test_file__stays_in_one_worker_and_can_run_alone(tmp_path):
     assert steps == [steps[0]] * 4 + [steps[-1]] * 4
 
 
+def test_early_file__starts_before_one_with_more_tests(tmp_path):
+    (tmp_path / "test_a.py").write_text(LOGGING_TESTS.format(marks="[]"))
+    (tmp_path / "test_b.py").write_text(LOGGING_TESTS.format(marks="pytest.mark.early").replace("range(4)", "[0]"))
+    assert run_pytest(tmp_path, "-n", "1").returncode == 0
+    assert (tmp_path / "steps").read_text().startswith("test_b ")
+
+
 @pytest.mark.default
 def test_modules_on_the_tests_path__have_different_names():
     """pytest puts the folder of each test file on the path, so a second module of the same name would be hidden."""

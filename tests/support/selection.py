@@ -16,6 +16,8 @@ def pytest_configure(config):
     # The tests of a file share fixtures, and some of them tell one story in order.
     if config.option.dist == "load":
         config.option.dist = "loadfile"
+    # Otherwise pytest-xdist begins with the files that have the most tests, and ignores the order of `turn_of`.
+    config.option.loadscopereorder = False
 
 
 def pytest_ignore_collect(collection_path, config):
