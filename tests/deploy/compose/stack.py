@@ -40,6 +40,11 @@ class Stack:
         """Runs docker compose and returns what it printed; raises with that when it fails."""
         return run(self.engine.command("compose", *self.profiles, *words), env=self.engine.environment, cwd=self.project, limit=limit)
 
+    def try_compose(self, *words, limit=180):
+        """As compose(), but returns the ended process, whose `stdout` has both streams."""
+        return subprocess.run(self.engine.command("compose", *self.profiles, *words), env=self.engine.environment, cwd=self.project,
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=limit)
+
     def run_tool(self, service, *words, stdin="", limit=600):
         """`docker compose run --rm`, as the manual has it; returns (exit code, standard output)."""
         done = subprocess.run(self.engine.command("compose", "run", "--rm", "-T", service, *words), env=self.engine.environment, cwd=self.project,
