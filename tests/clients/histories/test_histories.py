@@ -77,7 +77,9 @@ def test_one_history(check):
     check(history_events.parse(text), stack)
 
 
-@pytest.mark.default_for("restored", "adopted", "older-backup", "repeated-and-adopted", "redo-forgotten")
+@pytest.mark.default_for(
+    "restored", "adopted", "older-backup", "repeated-and-adopted", "both-restored", "jumped", "redo-forgotten"
+)
 @pytest.mark.parametrize(("name", "stack", "more_payees"), SAMPLES, ids=[name for name, *_ in SAMPLES])
 def test_sample(check, seeded, name, stack, more_payees):
     check(history_events.known_month(name, seeded, more_payees), stack)
