@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from file_service import lock_waits
 from leasectl import NO, USAGE
 from payers import KIND
 from sealed_months import WHO, sealed
@@ -136,20 +137,49 @@ def test_transfer_whose_row_is_refused__is_resent_by_its_remedy(month):
     assert month.received() == {"a": [1]}
 
 
-def test_dismissed_transfers_that_are_retried_together__do_not_deadlock(month):
-    """Their rows have left the outbox, so on MySQL each attempt locks the same gap there."""
-    payees = [f"payee-{number}" for number in range(16)]
-    month.bank.fate = lambda _: "refused"
-    released_without_a_worker(month, dict.fromkeys(payees, 1))
+@pytest.mark.default_for("postgresql-django")
+def test_transfer_that_is_cancelled_in_flight_and_dismissed__takes_a_verdict(month):
+    transfer = f"{month.kind}/{month.run}/ann"
+    month.bank.fate = lambda _: "unanswered"
+    released_without_a_worker(month, {"ann": 1})
+    month.payer.work(month.kind, "yes", once=True)
+    eventually(month.received, 60)
+    month.payer.stop()
+    month.ctl("cancel", transfer, *WHO).check(0)
+    month.await_counts(undecided=1)
+    month.ctl("dismiss", transfer, *WHO).check(0)
+    month.await_counts(dropped=1)
+    month.ctl("transfer", "resolve", transfer, "--sent", *WHO).check(0)
     month.payer.work(month.kind, "no")
-    month.await_counts(refused=len(payees))
+    month.await_counts(sent=1)
+    assert month.received() == {"ann": [1]}
+
+
+@pytest.mark.default_for("mariadb-driver", "mariadb-java")
+@pytest.mark.parametrize("payer", ["driver", "java"], indirect=True)
+@pytest.mark.parametrize("app", ["mariadb", "mysql"], indirect=True)
+def test_dismissed_transfers_that_are_retried_together__do_not_deadlock(month):
+    """Their rows have left the outbox, so each attempt locks the same gap there. Django's isolation level has none."""
+
+    def read_put_off():
+        query = "SELECT subject FROM lease.journal WHERE kind = %s AND event = 'released'"
+        return month.place.database.query(query, [month.kind])
+
+    month.bank.fate = lambda _: "refused"
+    released_without_a_worker(month, {"ann": 1, "bo": 1})
+    month.payer.work(month.kind, "no")
+    month.await_counts(refused=2)
     month.ctl("dismiss", "--kind", month.kind, *WHO).check(0)
     eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 90, "the rows have left the outbox")
     month.bank.fate = lambda _: "ok"
-    month.ctl("pause", month.kind, *WHO).check(0)
-    for payee in payees:
+
+    month.app.query(f"ALTER TABLE {month.app.table} FORCE")  # Until InnoDB purges the deleted rows, there is no gap.
+    # This lock on the gap keeps the first attempt from inserting its row before the second has begun.
+    blocker = month.app.session()
+    blocker.query(f"SELECT 1 FROM {month.app.table} WHERE kind = %s FOR UPDATE", month.kind)
+    for payee in ("ann", "bo"):
         month.ctl("retry", f"{month.kind}/{month.run}/{payee}", *WHO).check(0)
-    month.ctl("resume", month.kind, *WHO).check(0)
-    month.await_counts(sent=len(payees))
-    put_off = "SELECT subject FROM lease.journal WHERE kind = %s AND event = 'released'"
-    assert month.place.database.query(put_off, [month.kind]) == []
+    eventually(lambda: read_put_off() or len(month.app.query(lock_waits(month.app))) == 2, 60, every=0.2)
+    blocker.rollback()
+    month.await_counts(sent=2)
+    assert read_put_off() == []
