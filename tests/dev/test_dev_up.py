@@ -75,6 +75,7 @@ def test_restart__needs_no_command(request, up, tmp_path, server):
                 shop.user.session().enqueue(shop.transfers, month).commit()
                 eventually(lambda month=month, ctl=ctl: month in ctl("ls", "--kind", shop.transfers).out, 60)
                 assert "not_adopted" not in ctl("stuck").out
+                assert ("--backup-from" in (tmp_path / "up.log").read_text()) == (month == "june")
         with up(shop) as ctl:
             fences.append(run_over_contracts(ctl, "july"))
         assert fences == sorted(set(fences)) and fences[0] == 1

@@ -20,6 +20,10 @@ if TYPE_CHECKING:
 DIFFERS, NEEDS_SCRIPT = 1, 77
 PAUSE_S = 3
 RESERVED = 10**9  # more fences than one run issues
+TAKEN_AS_INTACT = (
+    "dev: an earlier Leasehold has served this database, which now counts as intact. If it is from a backup, "
+    "run 'leasectl recover --backup-from TIME' before you start the application"
+)
 
 
 @contextlib.contextmanager
@@ -83,8 +87,9 @@ def set_up(place: Place, file: str, url: str) -> Child:
     apply(place, file, url, os.path.dirname(file))
     if place.postgres.is_throwaway:
         recovery = ("recover", "--intact", "--actor", "dev", "--reason", "./dev up was started again")
-        for _ in range(2):  # The first run adopts the database, and the second resumes its transfers.
-            leasectl(place, file, url, *recovery, allowed=(0, 1))
+        if leasectl(place, file, url, *recovery, allowed=(0, 1)).returncode:
+            leasectl(place, file, url, *recovery, allowed=(0, 1))  # The second run resumes the transfers.
+            print(TAKEN_AS_INTACT, flush=True)
     done = leasectl(place, file, url, "apply", "--plan")
     print(f"after applying {file}:\n{done.stdout}{done.stderr}", flush=True)
     return forward(place, file, url)

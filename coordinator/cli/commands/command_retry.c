@@ -283,6 +283,7 @@ const struct cli_command command_retry = {
         "With --accept-change, a period that a change has blocked keeps its output, and computes the rest from the\n"
         "changed data or version. Its result then names the change and the actor.\n"
         "--kind selects dead and failed leases that were not dismissed. Add --state cancelled to undo a cancel.\n"
+        "A transfer that an operator has stopped is retried only by its name.\n"
         "\n" FILTER_HELP,
     .examples = "$ leasectl retry cleanup/file-18 --actor ann --reason 'the disk is mounted again'\n"
                 "  retries one item\n"

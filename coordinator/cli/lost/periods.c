@@ -181,6 +181,16 @@ static int64_t read_time(const struct document *document, const char *member, in
     return text != NULL && rfc3339_parse(text, strlen(text), &time_us) == RFC3339_OK ? time_us : default_us;
 }
 
+bool periods_is_in_gap(struct app_db *db, int64_t time_us, bool *ret_is_in_gap, struct error *error) {
+    struct document *gap = NULL;
+    int64_t since_s = 0, time_s = time_us / 1000000;
+    bool is_ok = books_read_json(db, "lost/note_read", "~lost", &gap, error);
+    *ret_is_in_gap = is_ok && document_number(gap, "since", &since_s) && since_s <= time_s &&
+                     time_s <= read_time(gap, "until", 0) / 1000000;
+    document_free(gap);
+    return is_ok;
+}
+
 bool periods_read_gap(struct app_db *db, const char *run, struct buf *until, struct error *error) {
     constexpr int64_t undated_age_us = 35 * 86'400 * 1'000'000LL;
     const char *name = strchr(run, '/');

@@ -34,6 +34,8 @@ bool periods_withdraw_lost(struct db *coordinator, struct app_db *db, const char
 bool periods_note_lost_seal(struct db *coordinator, struct app_db *db, const char *run, struct error *error) MUST_USE;
 /* Notes that nobody knows which periods were paid in that time. */
 bool periods_note_gap(struct app_db *db, int64_t since_us, int64_t until_us, struct error *error) MUST_USE;
+/* Finds out whether that note covers the time. */
+bool periods_is_in_gap(struct app_db *db, int64_t time_us, bool *ret_is_in_gap, struct error *error) MUST_USE;
 /* Appends the end of that time if the period may have been paid in it. The clients' doubt has the same rule. */
 bool periods_read_gap(struct app_db *db, const char *run, struct buf *until, struct error *error) MUST_USE;
 

@@ -111,6 +111,12 @@ static bool read_records(struct app_db *db, struct transfer *transfers, size_t c
     return is_ok;
 }
 
+/* The dump has the payment that has come back, and a Sender books its return later. */
+static bool has_lost_return(const struct transfer *transfer) {
+    return transfer_record_is(&transfer->record, "sent") &&
+           transfer_record_get_payment(&transfer->record) < transfer->payment;
+}
+
 static void count_transfer(struct transfer_restore *restore, const struct transfer *transfer) {
     if (copy_is(transfer, IS_SENT, "1"))
         restore->sent++;
@@ -134,10 +140,11 @@ static bool write_records(struct transfer_restore *restore, struct transfer *tra
         bool was_held =
             transfer_record_is(&one->record, "held") && transfer_record_get_payment(&one->record) == one->payment;
         one->has_lost_hold = copy_is(one, STATE, "held") && !was_held && !copy_is(one, IS_STOPPED, "1");
-        if (!update_record(one))
-            continue;
-        count_transfer(restore, one);
-        is_ok = transfer_record_append_row(one->copy[NAME], &one->record, sends, rows, error);
+        bool is_updated = update_record(one);
+        if (is_updated || has_lost_return(one))
+            count_transfer(restore, one);
+        if (is_updated)
+            is_ok = transfer_record_append_row(one->copy[NAME], &one->record, sends, rows, error);
     }
     is_ok = is_ok && (is_dry || transfer_record_write_rows(db, rows, error));
     json_decref(rows);

@@ -6,6 +6,7 @@
 #include "coordinator/cli/outbox/outbox_db.h"
 #include "coordinator/cli/outbox/outbox_source.h"
 #include "coordinator/cli/lost/handover.h"
+#include "coordinator/cli/lost/periods.h"
 #include "coordinator/cli/recover/recover.h"
 
 #include <stdlib.h>
@@ -16,6 +17,7 @@ struct outbox_facts {
     int64_t known_mark;   /* the highest that it has heard from this outbox or its original; 0 if none */
     int64_t allowed_us;   /* since when this very database may feed the kind; 0 if it may not */
     int64_t remembers_us; /* since when it has every decision */
+    bool has_hidden_gap;  /* Only the operator's --backup-from shows that both copies lack a time. */
     struct outbox_source source;
 };
 
@@ -42,11 +44,21 @@ static bool read_facts(struct recover *recover, const char *kind, struct outbox_
     return is_ok;
 }
 
+/* An earlier answer of --intact, or an adoption, has hidden the gap. So --backup-from counts until a note has that gap. */
+static bool read_hidden_gap(struct recover *recover, const struct setup_section *queue, struct outbox_facts *facts) {
+    bool is_noted = true;
+    if (queue->type == SETUP_TRANSFERS && recover->backup_us > 0 && recover->backup_us < facts->remembers_us &&
+        !periods_is_in_gap(recover->db, recover->backup_us, &is_noted, &recover->error))
+        return false;
+    facts->has_hidden_gap = !is_noted;
+    return true;
+}
+
 static enum outbox_state judge(const struct recover *recover, const struct outbox_facts *facts, bool needs_adoption) {
     if (facts->source.mark < facts->known_mark)
         return OUTBOX_BEHIND;
     bool is_older_than_backup = facts->allowed_us < recover->backup_us;
-    bool has_gap = facts->source.mark < facts->remembers_us;
+    bool has_gap = facts->source.mark < facts->remembers_us || facts->has_hidden_gap;
     if (needs_adoption || has_gap || is_older_than_backup)
         return OUTBOX_UNVOUCHED;
     bool has_moved = facts->known_mark > 0 || strcmp(facts->source.origin, facts->source.place) != 0;
@@ -85,8 +97,8 @@ static enum cli_exit reconcile_after_two_losses(struct recover *recover, const s
     if (code == CLI_YES && queue->type == SETUP_TRANSFERS)
         recover_ask(recover,
                     "no copy has what was decided about %s after %s. Before the next run, repeat each redo since then, "
-                    "up to its release. Afterwards, record each return and each payment by hand again, and retry no "
-                    "transfer that you have stopped or paid by hand",
+                    "up to its release, and cancel each transfer that you had stopped. Afterwards, record each return "
+                    "and each payment by hand again, and retry no transfer that you had stopped or paid by hand",
                     queue->name, clock_format(since_us, since));
     return code;
 }
@@ -131,9 +143,10 @@ static bool look(struct recover *recover, struct queues *queues) {
     queues->needs_adoption = adoption_is_needed(&adoption);
     bool has_answer = recover->backup_us > 0 || arguments_has(&recover->cli->arguments, "intact");
     for (size_t i = 0; i < recover->file.count && !recover->is_waiting; i++) {
-        if (!setup_section_is_queue(&recover->file.sections[i]))
+        const struct setup_section *queue = &recover->file.sections[i];
+        if (!setup_section_is_queue(queue))
             continue;
-        if (!read_facts(recover, recover->file.sections[i].name, &queues->facts[i]))
+        if (!read_facts(recover, queue->name, &queues->facts[i]) || !read_hidden_gap(recover, queue, &queues->facts[i]))
             return false;
         queues->states[i] = judge(recover, &queues->facts[i], queues->needs_adoption);
         if (queues->states[i] == OUTBOX_UNVOUCHED && !has_answer)

@@ -1,6 +1,7 @@
 """Leasehold is installed anew, while the application's database keeps its fences, jobs and transfers."""
 
 import contextlib
+import datetime
 import pathlib
 import secrets
 import shlex
@@ -213,6 +214,30 @@ def test_period_paid_by_batch_file__stays_closed(old, install, bank, client):
     assert new.payer(client, bank).release("send", "2026-06", job, "transfers", "*") == "stopped"
     assert old.app.keys() == []
     new.audit()
+
+
+@pytest.mark.default_for("postgresql")
+def test_backup_that_was_called_intact__can_still_be_named(old, install, bank):
+    def recover():
+        return new.ctl("recover", new.file, "--backup-from", backup_time, *WHO)
+
+    job = f"royalties-{secrets.token_hex(3)}"
+    payer = old.payer("driver", bank)
+    assert payer.compute(job, "2026-06", {"seal": ["payee", "amount"]}) == "finished"
+    assert payer.release("send", "2026-06", job, "transfers", "*") == "finished"
+    old.forward()
+    eventually(lambda: len(old.app.keys("serial IS NOT NULL")) == 3, 60, "the transfers are forwarded")
+    old.ending.close()
+    backup_time = datetime.datetime.now(datetime.UTC).isoformat()
+
+    new = install().serve(old.app, NO)
+    new.recover()
+    new.forward()
+    eventually(lambda: new.place.database.query("SELECT 1 FROM lease.outbox_source WHERE is_allowed"), 60)
+    assert "no copy has what was decided" in recover().check(NO).err
+    by_hand = ("transfer", "resolve", f"transfers/settlement/{job}/2026-06/ann", "--paid-elsewhere")
+    assert "may have been" in new.ctl(*by_hand, *WHO).check(NO).err
+    assert "step: reconcile" not in recover().err
 
 
 @pytest.mark.parametrize("way", ["earlier retry", "retry", "by hand", "retry after 0.9.0"])

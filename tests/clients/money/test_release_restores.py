@@ -75,6 +75,26 @@ def test_restore__pays_nobody_again_although_the_bank_has_forgotten_its_keys(mon
     month.ctl("recover", "--plan").check(YES)
 
 
+def test_restore__counts_a_return_of_a_payment_that_the_dump_has(month):
+    month.earn(PAYEES)
+    assert month.compute() == "finished" and month.release() == "finished"
+    month.payer.work(month.kind, "yes")
+    month.await_counts(sent=3)
+    eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
+    dump = month.app.dump()
+    month.ctl("transfer", "resolve", f"{month.kind}/{month.run}/bo", "--returned", *WHO).check(YES)
+    month.await_counts(sent=2, returned=1)
+    month.payer.stop()
+
+    month.app.forwarding.kill()
+    month.app.load(dump)
+    assert "0 sent, 0 perhaps sent, 1 refused or returned" in month.ctl("recover", *WHO).check(NO).err
+    month.app.forwarding = month.app.forwarder(month.place)
+    month.ctl("recover", *WHO)
+    month.payer.work(month.kind, "yes")
+    eventually(lambda: month.app.query("SELECT reference FROM unbooked") == [(f"{month.run}/bo",)], 60)
+
+
 @pytest.mark.default_for("postgresql-django")
 def test_restore__lists_a_return_whose_notice_no_worker_had_read(month):
     def name(payee):
