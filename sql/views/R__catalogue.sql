@@ -36,7 +36,7 @@ CREATE OR REPLACE VIEW lease.choice_types (name, condition, command, destroys) A
   ('rest_paid', 'once the bank''s statement covers the job''s last attempt, and you have paid by other means those who are not on it; an earlier statement or your own tables may lack the last payments, and those payees would be paid twice', 'leasectl close %1$s --paid-elsewhere %4$s', NULL),
   ('amounts_right', 'once you have checked that its amounts are right', 'leasectl dismiss %1$s%8$s %4$s', NULL),
   ('same_input', 'once the job''s input, rates and corrections are as they were before the restore', 'leasectl start-over %1$s --discard --new-rates%6$s %4$s', 'the period''s output, at the job''s next call'),
-  ('amounts_meant', 'if the new amounts are right, or lack only corrections that you will book after the recovery; nobody is paid twice, and what was paid differently is reported afterwards', 'leasectl dismiss %1$s%8$s %4$s', NULL),
+  ('amounts_meant', 'if the new amounts are right; nobody is paid twice, and what was sent differently is reported afterwards, so that you can deduct or add it', 'leasectl dismiss %1$s%8$s %4$s', NULL),
   ('paid_in_gap', 'if your Sender has no find, and the bank''s statement shows that it was paid in full; the books then lack its payments', 'leasectl close %9$s --paid-elsewhere %4$s', NULL),
   ('unpaid_in_gap', 'if your Sender has find, or once you have recorded each of its payments on the bank''s statement with ''leasectl transfer resolve --paid-elsewhere --checked''; repeat its stops and payments by hand first', 'leasectl dismiss %1$s%8$s %4$s', NULL),
   ('marks_restored', 'once you have restored the marks, as ''leasectl explain paid_marks_lost'' shows', 'leasectl dismiss %1$s%7$s %4$s', NULL),

@@ -153,6 +153,19 @@ def test_contradiction(payroll, row):
     assert [shop.last_call, shop.doubts(), shop.report(), shop.pay()] == list(row[1:])
 
 
+@pytest.mark.parametrize("row", rows("restores", 3), ids=lambda row: " | ".join(row[:2]))
+def test_restored_period__names_the_payees_who_differ(payroll, row):
+    shop = Shop(payroll)
+    payroll.earn(row[0])
+    shop.live("call pay")
+    payroll.send()
+    payroll.earn(row[1])
+    shop.live("restored call")
+    doubts = map(Reason.parse, payroll.client.result_of("pay", JUNE).doubts)
+    (doubt,) = (one for one in doubts if one.code == "restore_differs")
+    assert (doubt.text.partition("; ")[2] or "-") == row[2]
+
+
 def test_ordinary_year__raises_no_alarm(payroll):
     shop, dice = Shop(payroll), random.Random(int(os.environ.get("LEASE_TEST_SEED", "1")))
     shop.options.add("carries")

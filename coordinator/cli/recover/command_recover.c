@@ -96,9 +96,9 @@ static void ask_for_lost_writes(struct recover *recover) {
     recover_ask(
         recover,
         "start the application, its workers and its forwarder. If its database was restored, enter the "
-        "lost writes again: sales and rates with their original times, accounts, holds, and only those "
-        "corrections that the oldest lost or redone period had taken. Book the other corrections once this command is "
-        "done. A job whose periods were lost fails until you have repeated this command");
+        "lost writes again: sales and rates with their original times, accounts and holds. Book a lost correction "
+        "now only if you know that the oldest lost period had taken it; a period that lacks one will name the "
+        "payee. A job whose periods were lost fails until you have repeated this command");
 }
 
 static enum cli_exit run_stages(struct recover *recover) {

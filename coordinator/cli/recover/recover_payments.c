@@ -91,10 +91,9 @@ static enum cli_exit report_periods(struct recover *recover) {
             recover_ask(recover, "let the job compute %s again", run);
         else if (period_has(rows, i, PERIOD_VERDICT, "doubted"))
             recover_ask(recover,
-                        "%s has other amounts than before the restore: answer its doubt in 'leasectl stuck'. If it "
-                        "had taken an earlier period's differences, book those again and start it over. If it then "
-                        "lacks only corrections, dismiss the doubt. Once this command is done, book those corrections "
-                        "again and also book the period's differences, which offset what it has paid for them",
+                        "%s has other amounts than before the restore: answer its doubt in 'leasectl stuck', which "
+                        "names the payees. Enter what they lack, such as a sale, a correction or the differences of "
+                        "an earlier period, and start the period over",
                         run);
         else if (period_has(rows, i, PERIOD_VERDICT, "unreleased"))
             recover_ask(recover,

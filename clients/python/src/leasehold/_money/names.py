@@ -5,12 +5,15 @@ period's run and the key: settlement/royalties/2026-06/17/KRW. The first payment
 """
 
 import re
+from collections.abc import Sequence
 from decimal import Decimal
 
 from .._job.store.plan import Plan
 from .._job.store.release_note import ReleaseNote
 from .._wire import Json, fields
+from .preview import Payment
 
+NAMED_MAX = 2  # A doubt must fit into a report. The sealed list has all payees.
 _RUN_SEGMENTS = 3  # A run has a kind, a job and a period.
 _LATER_PAYMENT = re.compile(r"(?P<key>.+)/payment-(?P<payment>[2-9]|[1-9][0-9]{1,3})")
 _TABLES_QUOTES_AND_SPACES = re.compile(r'[\w$"`]+\.|["`\s]')
@@ -77,6 +80,16 @@ def payload_of_due(amount: str, seal: str, currency: str | None) -> Json:
 
 def describe_amount(amount: str, currency: str | None) -> str:
     return f"{amount} {currency}" if currency else amount
+
+
+def describe_largest(payments: Sequence[Payment]) -> str:
+    """Names the largest payments, as in: 5000 KRW to '7', 80 KRW to '1' and 3 more."""
+    named = []
+    for payment in sorted(payments, key=lambda payment: payment.amount, reverse=True)[:NAMED_MAX]:
+        amount = describe_amount(f"{payment.amount:f}", payment.currency)
+        named.append(f"{amount} to '{payment.payee}'")
+    rest = len(payments) - len(named)
+    return ", ".join(named) + (f" and {rest} more" if rest else "")
 
 
 def is_same_column(first: str, second: str) -> bool:

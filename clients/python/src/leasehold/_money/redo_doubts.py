@@ -14,8 +14,6 @@ from . import built_on, names, paid_before, restore_doubts
 from .preview import NO_CURRENCY, ZERO, Payment, ReleasePreview, TransferBalance, preview_of, totals_of
 from .released import ReleasedPeriod
 
-NAMED_MAX = 2  # A doubt must fit into a report. The sealed list has all payees.
-
 
 def find(driver: Any, run: str, plan: Plan) -> list[Reason]:
     """Returns the doubts about the plan's seal. There are none unless it is redone or restored, or its job is new."""
@@ -54,7 +52,7 @@ def _compare_payments(driver: Any, run: str, plan: Plan) -> list[Reason]:
     overpayment = _find_moved(balances, preview) or _find_excess(preview)
     if watching:
         gaining = _find_gaining(balances, preview)
-        carried = messages.REDO_PAYS_CARRIED.reason(_describe(gaining), watching) if gaining else None
+        carried = messages.REDO_PAYS_CARRIED.reason(names.describe_largest(gaining), watching) if gaining else None
     else:
         carried = _find_carried(driver, run, later, preview)
     return [doubt for doubt in (overpayment, carried) if doubt]
@@ -65,7 +63,7 @@ def _find_moved(balances: list[TransferBalance], preview: ReleasePreview) -> Rea
     remaining = {balance.sealed.payee for balance in balances if balance.sealed.amount > 0}
     dropped = [payment for payment in preview.overpaid if payment.payee not in remaining]
     gaining = _find_gaining(balances, preview)
-    return messages.REDO_OVERPAYS.reason(_describe(gaining), _describe(dropped)) if dropped and gaining else None
+    return messages.REDO_OVERPAYS.reason(names.describe_largest(gaining), names.describe_largest(dropped)) if dropped and gaining else None
 
 
 def _find_gaining(balances: list[TransferBalance], preview: ReleasePreview) -> list[Payment]:
@@ -80,7 +78,7 @@ def _find_excess(preview: ReleasePreview) -> Reason | None:
     for currency, total in totals_of(preview.overpaid).items():
         new = _in_currency(preview.added, currency)
         if new and total > underpaid.get(currency, ZERO):
-            return messages.REDO_OVERPAYS.reason(_describe(new), _describe(_in_currency(preview.overpaid, currency)))
+            return messages.REDO_OVERPAYS.reason(names.describe_largest(new), names.describe_largest(_in_currency(preview.overpaid, currency)))
     return None
 
 
@@ -94,19 +92,9 @@ def _find_carried(driver: Any, run: str, later: list[built_on.LaterPeriod], prev
     for period in later:
         amounts = ReleasedPeriod(driver, period.run).read_amounts()
         if carried := [new[key] for key in candidates if amounts.get(key, ZERO) > 0]:
-            return messages.REDO_PAYS_CARRIED.reason(_describe(carried), period.run)
+            return messages.REDO_PAYS_CARRIED.reason(names.describe_largest(carried), period.run)
     return None
 
 
 def _in_currency(payments: Sequence[Payment], currency: str) -> list[Payment]:
     return [payment for payment in payments if (payment.currency or NO_CURRENCY) == currency]
-
-
-def _describe(payments: Sequence[Payment]) -> str:
-    """Names the largest payments, as in: 5000 KRW to '7', 80 KRW to '1' and 3 more."""
-    named = []
-    for payment in sorted(payments, key=lambda payment: payment.amount, reverse=True)[:NAMED_MAX]:
-        amount = names.describe_amount(f"{payment.amount:f}", payment.currency)
-        named.append(f"{amount} to '{payment.payee}'")
-    rest = len(payments) - len(named)
-    return ", ".join(named) + (f" and {rest} more" if rest else "")

@@ -23,9 +23,12 @@ class ReleasedPeriod:
     def __init__(self, driver: Any, run: str) -> None:
         self._driver, self._run = driver, run
 
+    def can_read(self) -> bool:
+        return can_read(self._driver, name_of("due")) and can_read(self._driver, name_of("transfer"))
+
     def read_seal(self) -> str | None:
         """Returns the seal of the latest release, or None if there was none or this login may not know."""
-        if can_read(self._driver, name_of("due")) and can_read(self._driver, name_of("transfer")):
+        if self.can_read():
             return self._select("min(seal)", "due")[0][0] or None
         if release_note.read(self._driver, self._run).exists:
             log.warning(messages.TRANSFERS_UNREADABLE(self._run))

@@ -13,7 +13,7 @@ from .._job.store.plan import Plan
 from .._reason import Reason
 from .._wire import Json, parse_object
 from . import names
-from .preview import add_up
+from .preview import add_up, preview_of
 from .released import ReleasedPeriod
 
 UNDATED_AGE = timedelta(days=35)  # A period without dates may have been due this long before its release.
@@ -23,7 +23,8 @@ def find(driver: Any, run: str, plan: Plan) -> list[Reason]:
     doubts = []
     former = _read_note(driver, run.replace("/", "/~lost/", 1))
     if former and former["seal"] != plan.seal:
-        doubts.append(messages.RESTORE_DIFFERS.reason(_describe_total(driver, run, plan), former["former"]))
+        doubt = messages.RESTORE_DIFFERS.reason(_describe_total(driver, run, plan), former["former"])
+        doubts.append(doubt.with_suffix(_describe_differences(driver, run, plan)))
     gap = read_gap(driver, plan)
     if gap and _has_unreleased_payment(driver, run, plan):
         doubts.append(messages.MAY_BE_PAID.reason(gap["until"]))
@@ -67,3 +68,14 @@ def _describe_total(driver: Any, run: str, plan: Plan) -> str:
         for currency, total in sorted(totals.items())
     ]
     return ", ".join(described) or "0"
+
+
+def _describe_differences(driver: Any, run: str, plan: Plan) -> str:
+    """The recovery has brought back the record of each payment, so these payees show which writes are missing."""
+    released = ReleasedPeriod(driver, run)
+    if not released.can_read():
+        return ""
+    preview = preview_of(released.read_balances(plan, dict(_read_payable(driver, run, plan))))
+    lacking = messages.PAYS_LESS(names.describe_largest(preview.overpaid)) if preview.overpaid else ""
+    added = messages.PAYS_MORE(names.describe_largest(preview.underpaid)) if preview.underpaid else ""
+    return lacking + added

@@ -178,6 +178,25 @@ class ContradictionsTest {
         });
     }
 
+    @TestFactory
+    Stream<DynamicTest> aRestoredPeriodNamesThePayeesWhoDiffer() {
+        return each("restores", 3, row -> {
+            try (var payroll = new Payroll()) {
+                var shop = new Shop(payroll);
+                payroll.earn(row.get(0));
+                shop.live("call pay");
+                payroll.send(new Sender(payroll::accept));
+                payroll.earn(row.get(1));
+                shop.live("restored call");
+                Reason doubt = payroll.client.job("pay", JUNE).result().orElseThrow().doubts().stream()
+                        .map(Reason::parse).filter(one -> one.code().equals("restore_differs"))
+                        .findFirst().orElseThrow();
+                String[] parts = doubt.text().split("; ", 2);
+                assertEquals(row.get(2), parts.length > 1 ? parts[1] : "-");
+            }
+        });
+    }
+
     @Test
     void anOrdinaryYearRaisesNoAlarm() {
         var dice = new Random(Long.parseLong(Objects.toString(System.getenv("LEASE_TEST_SEED"), "1")));

@@ -149,7 +149,7 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
     }
 
     /** Names the largest payments, as in: 5000 KRW to '7', 80 KRW to '1' and 3 more. */
-    private static String describe(List<Payment> payments) {
+    static String describe(List<Payment> payments) {
         String named = payments.stream().sorted(Comparator.comparing(Payment::amount).reversed()).limit(NAMED_MAX)
                 .map(RedoDoubts::describe).collect(Collectors.joining(", "));
         return payments.size() > NAMED_MAX ? named + " and " + (payments.size() - NAMED_MAX) + " more" : named;

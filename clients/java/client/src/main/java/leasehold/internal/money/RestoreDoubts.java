@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import leasehold.ReleasePreview;
 import leasehold.internal.job.store.JobStore;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.StoredJson;
@@ -31,7 +32,8 @@ record RestoreDoubts(Connection connection, JobStore period, Plan plan) {
         List<Reason> doubts = new ArrayList<>();
         JsonNode former = readNote(period.run().replaceFirst("/", "/~lost/"));
         if (former.has("seal") && !former.path("seal").asText().equals(plan.seal())) {
-            doubts.add(Messages.RESTORE_DIFFERS.reason(describeTotal(), former.path("former").asText()));
+            Reason doubt = Messages.RESTORE_DIFFERS.reason(describeTotal(), former.path("former").asText());
+            doubts.add(tables.canRead(connection) ? doubt.append(describeDifferences(tables)) : doubt);
         }
         Gap gap = readGap();
         if (gap != null && hasUnreleasedPayment(new ReleasedPeriod(connection, period, tables))) {
@@ -71,6 +73,20 @@ record RestoreDoubts(Connection connection, JobStore period, Plan plan) {
     private Instant end() {
         ZonedDateTime end = plan.span(period.periodName()).end();
         return end != null ? end.toInstant() : Instant.now().minus(UNDATED_AGE);
+    }
+
+    /** The recovery has brought back the record of each payment, so these payees show which writes are missing. */
+    private String describeDifferences(ReleasedTables tables) throws SQLException {
+        var released = new ReleasedPeriod(connection, period, tables);
+        ReleasePreview preview = TransferBalance.previewOf(released.readBalances(plan, readPayable()));
+        String text = "";
+        if (!preview.overpaid().isEmpty()) {
+            text += Messages.PAYS_LESS.of(RedoDoubts.describe(preview.overpaid()));
+        }
+        if (!preview.underpaid().isEmpty()) {
+            text += Messages.PAYS_MORE.of(RedoDoubts.describe(preview.underpaid()));
+        }
+        return text;
     }
 
     private String describeTotal() throws SQLException {

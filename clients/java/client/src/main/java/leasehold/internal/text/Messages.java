@@ -143,6 +143,8 @@ public interface Messages {
     Message SEAL_WITHOUT_OUTPUT = new Message(null, "a seal covers a job's declared output, so the job needs output");
     Message SEAL_INVALID = new Message(null, "a seal needs a payee and an amount, which are different columns");
     Message NOTICED_AT = new Message(null, " (noticed at {0})");
+    Message PAYS_LESS = new Message(null, "; of what was sent, it lacks {0}");
+    Message PAYS_MORE = new Message(null, "; to what was sent, it adds {0}");
     Message CHANGE_UNANSWERED = new Message(null, "The period has finished, but {0}. These amounts do not make up for that");
     Message CHANGE_ANSWERED = new Message(null, "The period has finished, but {0}. {1} has answered that a later period makes up any difference");
     Message CANNOT_RELEASE = new Message(null, "it cannot be released, because it {0}");
