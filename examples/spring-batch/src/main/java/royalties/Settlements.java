@@ -36,7 +36,7 @@ class Settlements {
             zone = "Asia/Seoul",
             version = 1,
             reads = {"album-contract/*", "track-contract/*", "video-contract/*"},
-            watch = "SELECT * FROM sale WHERE period = #{#period}",
+            watch = "SELECT id, contract_type, contract_id, amount FROM sale WHERE period = #{#period}",
             output = "payout.period",
             ttl = "${royalties.ttl}",
             waitUpTo = "0s")
