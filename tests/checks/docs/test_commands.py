@@ -33,7 +33,7 @@ ELSEWHERE = [
     (r"pip |mvn ", "installs a client: clients/installed/test_installed_clients.py"),
     (r"leasectl accept ", "needs a topic that was halted: fault/test_changed_topics.py"),
     (r"audit/lease-audit ", "takes a compiler and a minute: audit/"),
-    (r"export PATH=\$PWD/build|cd \"", "the shell of the test has it already"),
+    (r"export PATH=\$PWD/|cd \"", "the shell of the test has it already"),
 ]
 # These, where they are no part of a transcript.
 NEEDS_A_CASE = [
@@ -232,7 +232,7 @@ def play(commands, world, place, seen=tuple(SEEN), **more):
     (work / "token.key").chmod(0o600)
     programs = {os.path.dirname(place.program(name)) for name in ("leasectl", "lease-coordinator", "lease-worker", "lease-royalty")}
     environment = {name: value for name, value in os.environ.items() if not name.startswith(("LEASE_", "PG"))}
-    environment.update(place.environment(http="127.0.0.1:0", **more), PATH=":".join([*programs, environment["PATH"]]), PGPASSFILE=f"{world.folder}/passwords", PGUSER="lease_admin", LC_ALL="C.UTF-8", HOME=str(work))
+    environment.update(place.environment(http="127.0.0.1:0", **more), PATH=":".join([*programs, os.path.dirname(sys.executable), environment["PATH"]]), PGPASSFILE=f"{world.folder}/passwords", PGUSER="lease_admin", LC_ALL="C.UTF-8", HOME=str(work))
     (folder / "script").write_text(script_of(commands, world, folder, list(seen)), encoding="utf-8")
     shell = subprocess.Popen(["bash", folder / "script"], cwd=work, env=environment, start_new_session=True)
     world.groups.append(shell.pid)

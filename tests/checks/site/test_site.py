@@ -50,7 +50,7 @@ def test_sidebar__has_the_manual_in_a_readers_order(site, browser):
 
 def test_warnings_stand_out_and_only_drawings_shrink(site, browser):
     browser.open(f"{site}/docs/files/cleanup.html").shoot("files")
-    assert any("Give each upload a new key" in one.text for one in browser.all("p.loss"))
+    assert any("refer to an existing file" in one.text for one in browser.all("p.loss"))
     assert browser.run("return document.querySelector('article img[src$=\".svg\"]').naturalWidth") > 0
     assert "{." not in browser.find("article").text
     browser.open(f"{site}/docs/basics/tutorial.html")
