@@ -22,7 +22,7 @@ PAUSE_S = 3
 RESERVED = 10**9  # more fences than one run issues
 TAKEN_AS_INTACT = (
     "dev: an earlier Leasehold has served this database, which now counts as intact. If it is from a backup, "
-    "run 'leasectl recover --backup-from TIME' before you start the application"
+    "run 'leasectl recover --backup-from TIME --actor NAME --reason TEXT' before you start the application"
 )
 
 

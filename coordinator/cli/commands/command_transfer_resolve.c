@@ -350,7 +350,9 @@ static enum cli_exit check_return(struct cli *cli, const struct verdict *verdict
                         "payment %" PRId64 " of %s is recorded as returned already", verdict->payment,
                         verdict->reference);
     if (verdict->payment > present || !transfer_verdict_takes(verdict->type, buf_text(&record->state)))
-        return cli_fail(cli, CLI_NO, "'leasectl transfer ls' gives each transfer's receipt",
+        return cli_fail(cli, CLI_NO,
+                        "'leasectl transfer ls' gives each transfer's receipt. If a restore has lost the payment, "
+                        "repeat this command once its period is released and a worker has booked it again",
                         "payment %" PRId64 " of %s has not been sent: its record in this database is %s",
                         verdict->payment, verdict->reference,
                         record->state.size > 0 ? buf_text(&record->state) : "missing");

@@ -81,28 +81,62 @@ static enum cli_exit start_lost_periods_over(struct recover *recover) {
     return code;
 }
 
+/* The rows are in the order of their runs. */
+static bool has_finished_successor(const struct db_result *rows, size_t row) {
+    const char *run = db_text(rows, row, PERIOD_RUN, NULL);
+    size_t job_size = (size_t)(strchr(strchr(run, '/') + 1, '/') + 1 - run);
+    return row + 1 < db_rows(rows) && strncmp(run, db_text(rows, row + 1, PERIOD_RUN, NULL), job_size) == 0 &&
+           period_has(rows, row + 1, PERIOD_IS_FINISHED, "1");
+}
+
+/* A period with a successor takes no new credit, so a start-over would not bring a lost correction back. */
+static void ask_about_other_amounts(struct recover *recover, const char *run, bool has_successor) {
+    const char *remedy =
+        has_successor
+            ? "If a sale or a rate is missing, enter it and start the period over. If it lacks only corrections, "
+              "dismiss the doubt, because it can take none since a later period is computed. After its release, "
+              "book those corrections and also its differences, which offset each other"
+            : "First answer the earlier periods, and book any differences that 'stuck' reports for them. Enter what "
+              "the payees lack besides, such as a sale or a correction, and start the period over";
+    recover_ask(recover,
+                "%s has other amounts than before the restore: answer its doubt in 'leasectl stuck', which names the "
+                "payees. %s",
+                run, remedy);
+}
+
+static bool read_may_be_paid(struct recover *recover, json_t **ret_runs) {
+    struct db_result *row = NULL;
+    if (!recover_query(recover, "recover/may_be_paid", (const char *const[]){NULL}, &row))
+        return false;
+    *ret_runs = memory_or_exit(json_loads(db_text(row, 0, 0, NULL), 0, NULL));
+    db_result_free(row);
+    return true;
+}
+
 static enum cli_exit report_periods(struct recover *recover) {
     struct db_result *rows = NULL;
-    if (!compare(recover, NULL, &rows))
-        return recover_fail(recover);
-    for (size_t i = 0; i < db_rows(rows); i++) {
+    json_t *may_be_paid = NULL;
+    bool is_ok = compare(recover, NULL, &rows) && read_may_be_paid(recover, &may_be_paid);
+    for (size_t i = 0; is_ok && i < db_rows(rows); i++) {
         const char *run = db_text(rows, i, PERIOD_RUN, NULL);
         if (period_has(rows, i, PERIOD_VERDICT, "unfinished"))
             recover_ask(recover, "let the job compute %s again", run);
         else if (period_has(rows, i, PERIOD_VERDICT, "doubted"))
-            recover_ask(recover,
-                        "%s has other amounts than before the restore: answer its doubt in 'leasectl stuck', which "
-                        "names the payees. Enter what they lack, such as a sale, a correction or the differences of "
-                        "an earlier period, and start the period over",
-                        run);
+            ask_about_other_amounts(recover, run, has_finished_successor(rows, i));
         else if (period_has(rows, i, PERIOD_VERDICT, "unreleased"))
             recover_ask(recover,
                         "have %s approved again if need be, and let its release run. It pays nobody twice. If it "
                         "waits, 'leasectl stuck' says why",
                         run);
+        else if (json_object_get(may_be_paid, run) != NULL)
+            recover_ask(recover,
+                        "%s may have been paid after the backup: answer that in 'leasectl stuck'. Once the workers "
+                        "have booked its payments, record again each that the bank has returned",
+                        run);
     }
+    json_decref(may_be_paid);
     db_result_free(rows);
-    return CLI_YES;
+    return is_ok ? CLI_YES : recover_fail(recover);
 }
 
 /* A lost period sends nothing until it has its seal again, so the other transfers need not wait for it. */

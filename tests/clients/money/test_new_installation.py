@@ -237,7 +237,9 @@ def test_backup_that_was_called_intact__can_still_be_named(old, install, bank):
     assert "no copy has what was decided" in recover().check(NO).err
     by_hand = ("transfer", "resolve", f"transfers/settlement/{job}/2026-06/ann", "--paid-elsewhere")
     assert "may have been" in new.ctl(*by_hand, *WHO).check(NO).err
-    assert "step: reconcile" not in recover().err
+    recover().check(YES)
+    assert new.payer("driver", bank).compute(job, "2026-07", {"seal": ["payee", "amount"]}) == "finished"
+    assert f"{job}/2026-07 may have been paid" in recover().check(NO).err
 
 
 @pytest.mark.parametrize("way", ["earlier retry", "retry", "by hand", "retry after 0.9.0"])

@@ -75,6 +75,62 @@ def test_restore__pays_nobody_again_although_the_bank_has_forgotten_its_keys(mon
     month.ctl("recover", "--plan").check(YES)
 
 
+def test_forgotten_corrections__are_named_and_paid_once_by_the_advice(month):
+    def correct(payee, amount):
+        options = ["--payee", payee, "--amount", amount, "--key", "bonus"]
+        month.ctl("books", "correct", f"settlement/{month.job}", *options, *WHO).check(YES)
+
+    def compute(period):
+        month.period = period
+        assert month.compute() == "finished"
+
+    def pay(period):
+        month.period = period
+        assert month.release() == "finished"
+        eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
+
+    def doubt_of(period):
+        (doubt,) = (one for one in month.problems("doubted", period) if one["code"] == "restore_differs")
+        return doubt
+
+    month.earn({"ann": 10, "bo": 20})
+    month.payer.work(month.kind, "yes")
+    compute("2026-05")
+    pay("2026-05")
+    dump = month.app.dump()
+    for period, payee, amount in (("2026-06", "ann", "3"), ("2026-07", "bo", "4")):
+        correct(payee, amount)
+        compute(period)
+        pay(period)
+    month.payer.stop()
+
+    month.app.forwarding.kill()
+    month.app.load(dump)
+    month.ctl("recover", *WHO).check(NO)
+    month.app.forwarding = month.app.forwarder(month.place)
+    month.ctl("recover", *WHO).check(NO)
+    month.payer.work(month.kind, "yes")
+    compute("2026-06")
+    compute("2026-07")
+    june, july = (line for line in month.ctl("recover", *WHO).check(NO).err.splitlines() if "other amounts" in line)
+    assert "dismiss the doubt" in june and "dismiss" not in july
+    assert "it lacks 3 to 'ann'" in doubt_of("2026-06")["cause"]
+    month.follow(doubt_of("2026-06"), "dismiss")
+    pay("2026-06")
+    correct("ann", "3")
+    month.ctl("books", "differences", month.run, "--book", *WHO).check(YES)
+    assert "it lacks 4 to 'bo'" in doubt_of("2026-07")["cause"]
+    correct("bo", "4")
+    month.follow(doubt_of("2026-07"), "start-over")
+    for period in ("2026-07", "2026-08"):
+        compute(period)
+        pay(period)
+    month.ctl("recover", *WHO).check(YES)
+    received = month.bank.received(f"settlement/{month.job}/")
+    totals = {payee: sum(sum(paid) for key, paid in received.items() if key.endswith(payee)) for payee in ("ann", "bo")}
+    assert totals == {"ann": 43, "bo": 84}
+
+
 def test_restore__counts_a_return_of_a_payment_that_the_dump_has(month):
     month.earn(PAYEES)
     assert month.compute() == "finished" and month.release() == "finished"
