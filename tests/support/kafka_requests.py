@@ -76,7 +76,7 @@ def elect_preferred(brokers, places):
     admin = AdminClient({"bootstrap.servers": brokers})
     errors = admin.elect_leaders(ElectionType.PREFERRED, [TopicPartition(*place) for place in places]).result()
     for place, error in errors.items():
-        assert error is None or error.args[0].code() == KafkaError.ELECTION_NOT_NEEDED, f"{place}: {error}"
+        assert error is None or error.code() == KafkaError.ELECTION_NOT_NEEDED, f"{place}: {error}"
     return list(errors.values()).count(None)
 
 
