@@ -44,7 +44,7 @@ static bool read_facts(struct recover *recover, const char *kind, struct outbox_
     return is_ok;
 }
 
-/* An earlier answer of --intact, or an adoption, has hidden the gap. So --backup-from counts until a note has that gap. */
+/* An adoption, or an earlier --intact, hides the gap. So --backup-from counts until a note covers its time. */
 static bool read_hidden_gap(struct recover *recover, const struct setup_section *queue, struct outbox_facts *facts) {
     bool is_noted = true;
     if (queue->type == SETUP_TRANSFERS && recover->backup_us > 0 && recover->backup_us < facts->remembers_us &&

@@ -11,6 +11,7 @@ from .._job.sealing.sealed_rows import SealedRows
 from .._job.store.plan import Plan
 from .._reason import Reason
 from . import built_on, names, paid_before, restore_doubts
+from .names import describe_largest
 from .preview import NO_CURRENCY, ZERO, Payment, ReleasePreview, TransferBalance, preview_of, totals_of
 from .released import ReleasedPeriod
 
@@ -52,7 +53,7 @@ def _compare_payments(driver: Any, run: str, plan: Plan) -> list[Reason]:
     overpayment = _find_moved(balances, preview) or _find_excess(preview)
     if watching:
         gaining = _find_gaining(balances, preview)
-        carried = messages.REDO_PAYS_CARRIED.reason(names.describe_largest(gaining), watching) if gaining else None
+        carried = messages.REDO_PAYS_CARRIED.reason(describe_largest(gaining), watching) if gaining else None
     else:
         carried = _find_carried(driver, run, later, preview)
     return [doubt for doubt in (overpayment, carried) if doubt]
@@ -63,7 +64,11 @@ def _find_moved(balances: list[TransferBalance], preview: ReleasePreview) -> Rea
     remaining = {balance.sealed.payee for balance in balances if balance.sealed.amount > 0}
     dropped = [payment for payment in preview.overpaid if payment.payee not in remaining]
     gaining = _find_gaining(balances, preview)
-    return messages.REDO_OVERPAYS.reason(names.describe_largest(gaining), names.describe_largest(dropped)) if dropped and gaining else None
+    return (
+        messages.REDO_OVERPAYS.reason(describe_largest(gaining), describe_largest(dropped))
+        if dropped and gaining
+        else None
+    )
 
 
 def _find_gaining(balances: list[TransferBalance], preview: ReleasePreview) -> list[Payment]:
@@ -78,7 +83,9 @@ def _find_excess(preview: ReleasePreview) -> Reason | None:
     for currency, total in totals_of(preview.overpaid).items():
         new = _in_currency(preview.added, currency)
         if new and total > underpaid.get(currency, ZERO):
-            return messages.REDO_OVERPAYS.reason(names.describe_largest(new), names.describe_largest(_in_currency(preview.overpaid, currency)))
+            return messages.REDO_OVERPAYS.reason(
+                describe_largest(new), describe_largest(_in_currency(preview.overpaid, currency))
+            )
     return None
 
 
@@ -92,7 +99,7 @@ def _find_carried(driver: Any, run: str, later: list[built_on.LaterPeriod], prev
     for period in later:
         amounts = ReleasedPeriod(driver, period.run).read_amounts()
         if carried := [new[key] for key in candidates if amounts.get(key, ZERO) > 0]:
-            return messages.REDO_PAYS_CARRIED.reason(names.describe_largest(carried), period.run)
+            return messages.REDO_PAYS_CARRIED.reason(describe_largest(carried), period.run)
     return None
 
 
