@@ -130,8 +130,8 @@ static enum cli_exit report_periods(struct recover *recover) {
                         run);
         else if (json_object_get(may_be_paid, run) != NULL)
             recover_ask(recover,
-                        "%s may have been paid after the backup: answer that in 'leasectl stuck'. Once the workers "
-                        "have booked its payments, record again each that the bank has returned",
+                        "%s may have been paid after the backup: answer that if 'leasectl stuck' lists it, have the "
+                        "period approved again if need be, and wait for its release",
                         run);
     }
     json_decref(may_be_paid);

@@ -238,8 +238,16 @@ def test_backup_that_was_called_intact__can_still_be_named(old, install, bank):
     by_hand = ("transfer", "resolve", f"transfers/settlement/{job}/2026-06/ann", "--paid-elsewhere")
     assert "may have been" in new.ctl(*by_hand, *WHO).check(NO).err
     recover().check(YES)
-    assert new.payer("driver", bank).compute(job, "2026-07", {"seal": ["payee", "amount"]}) == "finished"
+
+    payer = new.payer("driver", bank)
+    assert payer.compute(job, "2026-07", {"seal": ["payee", "amount"]}) == "finished"
+    assert payer.release("send", "2026-07", job, "transfers", "*") == "not_ready"
     assert f"{job}/2026-07 may have been paid" in recover().check(NO).err
+    (doubt,) = (one for one in new.problems("doubted") if one["code"] == "may_be_paid")
+    new.ctl(*shlex.split(doubt["choices"][0]["command"])[1:]).check(YES)
+    assert "wait for its release" in recover().check(NO).err
+    assert payer.release("send", "2026-07", job, "transfers", "*") == "finished"
+    recover().check(YES)
 
 
 @pytest.mark.parametrize("way", ["earlier retry", "retry", "by hand", "retry after 0.9.0"])
