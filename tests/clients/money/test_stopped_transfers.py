@@ -142,7 +142,7 @@ def test_transfer_that_is_cancelled_in_flight_and_dismissed__takes_a_verdict(mon
     transfer = f"{month.kind}/{month.run}/ann"
     month.bank.fate = lambda _: "unanswered"
     released_without_a_worker(month, {"ann": 1})
-    month.payer.work(month.kind, "yes", once=True)
+    month.payer.work(month.kind, "yes", True)
     eventually(month.received, 60)
     month.payer.stop()
     month.ctl("cancel", transfer, *WHO).check(0)
