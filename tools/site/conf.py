@@ -11,7 +11,6 @@ INDEX = ROOT / "docs/README.md"
 ENTRY = re.compile(r"^( *)- \[([^\]]+)\]\(([^)#]+)\.md\)", re.M)
 LINK = re.compile(r"\[([^\]]+)\]\(([^):#\s]+)\)")
 FENCE = re.compile(r"(^```.*?^```$)", re.M | re.S)
-DRAWING = re.compile("[─│]")
 PARAGRAPH = re.compile(r"(?<=\n\n)(?!\d+\. |\* )[\w*`\[](?:[^\n]|\n(?![\n-]))*")
 BOLD = re.compile(r"\*\*(.+?)\*\*", re.S)
 JAVA_ARTIFACTS = ("leasehold-client", "leasehold-spring-boot-starter", "leasehold-test")
@@ -84,8 +83,8 @@ def references() -> dict[str, str]:
     }
 
 
-def with_classes(text: str, is_manual: bool) -> str:
-    """Marks drawings and warnings for site.css."""
+def with_warnings(text: str) -> str:
+    """Marks the warnings for site.css."""
 
     def mark_warning(paragraph: re.Match[str]) -> str:
         """The manual sets a warning in bold. A few bold words are only a paragraph's label, unless they forbid."""
@@ -94,9 +93,7 @@ def with_classes(text: str, is_manual: bool) -> str:
         return "{.loss}\n" * warns + paragraph[0]
 
     def mark(part: str) -> str:
-        if part.startswith("```"):
-            return "{.drawing}\n" * bool(DRAWING.search(part)) + part
-        return PARAGRAPH.sub(mark_warning, part) if is_manual else part
+        return part if part.startswith("```") else PARAGRAPH.sub(mark_warning, part)
 
     return "".join(map(mark, FENCE.split(text)))
 
@@ -107,7 +104,8 @@ def adapt(_app: Any, page: str, source: list[str]) -> None:
         return link[1] if ((ROOT / page).parent / link[2]).is_dir() else link[0]
 
     text = LINK.sub(without_folder, source[0]).replace("```crontab\n", "```text\n")
-    text = with_classes(text, page.startswith("docs/") and page != "docs/reference/benchmarks")
+    if page.startswith("docs/") and page != "docs/reference/benchmarks":
+        text = with_warnings(text)
     # The READMEs beside the code are reached by links alone. Every page of the manual must be in the sidebar.
     head = "" if page.startswith("docs/") else "---\norphan: true\n---\n"
     source[0] = head + text + references().get(page, "") + sidebar().get(page, "")

@@ -48,14 +48,10 @@ def test_sidebar__has_the_manual_in_a_readers_order(site, browser):
     assert browser.run("return document.documentElement.scrollWidth") <= NARROW[0]
 
 
-def test_warnings_stand_out_and_only_drawings_shrink(site, browser):
+def test_warnings_stand_out_and_diagrams_load(site, browser):
     browser.open(f"{site}/docs/files/cleanup.html").shoot("files")
     assert any("refer to an existing file" in one.text for one in browser.all("p.loss"))
     assert browser.run("return document.querySelector('article img[src$=\".svg\"]').naturalWidth") > 0
-    assert "{." not in browser.find("article").text
-    browser.open(f"{site}/docs/basics/tutorial.html")
-    sizes = {"►" in one.text: one.value_of_css_property("font-size") for one in browser.all("article pre")}
-    assert float(sizes[True].removesuffix("px")) < float(sizes[False].removesuffix("px"))
     assert "{." not in browser.find("article").text
 
 
