@@ -77,7 +77,7 @@ def elect_preferred(brokers, places):
     errors = admin.elect_leaders(ElectionType.PREFERRED, [TopicPartition(*place) for place in places]).result()
     for place, error in errors.items():
         assert error is None or error.code() == KafkaError.ELECTION_NOT_NEEDED, f"{place}: {error}"
-    return list(errors.values()).count(None)
+    return sum(error is None for error in errors.values())      # A KafkaError cannot be compared with None.
 
 
 def reassign(brokers, copies):
