@@ -13,9 +13,9 @@ from aged_installation import WHO, AgedInstallation
 from job_costs import worst
 from mysql import MYSQL, MysqlServer
 from outboxes import App
-from rounds import in_turn
+from rounds import in_turn, ratio_of
 
-ROUNDS = 9
+ROUNDS, RESTORE_ROUNDS = 9, 5
 
 
 @contextlib.contextmanager
@@ -71,9 +71,9 @@ def aged_against_new(bench):
     return worst("ctl_aged_vs_new", cases)
 
 
-def load_released_function(database):
-    """The released program reads the coordinator's copies through a function that has other columns now."""
-    views = (release.source(release.LATEST) / "sql/views/R__views_releases.sql").read_text(encoding="utf-8")
+def load_function(database, sources):
+    """Each program reads the coordinator's copies through this function, whose columns differ between them."""
+    views = (sources / "sql/views/R__views_releases.sql").read_text(encoding="utf-8")
     database.query(re.search(r"DROP FUNCTION IF EXISTS lease\.transfer_amounts.*?\n\$\$;", views, re.S)[0])
 
 
@@ -84,8 +84,7 @@ def time_restore(paid, program, is_released, count):
     since = paid.place.database.value("SELECT installed_at FROM lease.identity") + datetime.timedelta(milliseconds=1)
     source = "leasehold_source" if paid.app.is_mysql else "lease_outbox.source"
     paid.app.query(f"UPDATE {source} SET mark = {int(since.timestamp() * 10**6)}")
-    if is_released:
-        load_released_function(paid.place.database)
+    load_function(paid.place.database, release.source(release.LATEST) if is_released else release.ROOT)
     words = ["outbox", "restored", "transfers"] if is_released else ["recover"]
     command = [program, *words, *WHO]
     seconds = seconds_of(lambda: subprocess.run(command, env=paid.ctl.environment, capture_output=True, check=False))
@@ -104,8 +103,13 @@ def restore_against_the_last(bench):
                 paid.forwarder.kill()
                 paid.add_payees(count)
                 paid.settle_down()
-                ours, released = (time_restore(paid, program, program == programs[1], count) for program in programs)
-                cases[name] = ours / released, f"{ours:.1f} s against {released:.1f}"
+                times = {program: [] for program in programs}
+                for number in range(RESTORE_ROUNDS):
+                    for program in in_turn(programs, number):
+                        times[program].append(time_restore(paid, program, program == programs[1], count))
+                ratio, text = ratio_of(*times.values())
+                ours, released = map(statistics.median, times.values())
+                cases[name] = ratio, f"{text}, {ours:.1f} s against {released:.1f}"
                 bench.tell(f"  recover on {name}: {cases[name][1]}")
     return worst("restored_vs_release", cases)
 
