@@ -8,6 +8,7 @@ import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
+import software.amazon.jdbc.ConnectionInfo;
 import software.amazon.jdbc.Driver;
 import software.amazon.jdbc.DriverConnectionProvider;
 import software.amazon.jdbc.HostSpec;
@@ -26,7 +27,7 @@ public final class ProxiesProbe {
         }
 
         @Override
-        public Connection connect(String protocol, software.amazon.jdbc.dialect.Dialect dialect,
+        public ConnectionInfo connect(String protocol, software.amazon.jdbc.dialect.Dialect dialect,
                 TargetDriverDialect driver, HostSpec host, Properties properties) throws SQLException {
             var other = new software.amazon.jdbc.HostSpecBuilder(host.getHostAvailabilityStrategy())
                     .host(count.incrementAndGet() % 2 == 0 ? "localhost" : "127.0.0.1").port(host.getPort()).build();
