@@ -83,6 +83,24 @@ def test_period_that_may_be_paid__is_answered_by_closing_its_release(lane, is_fo
     assert "may_be_paid" not in listed(lane)
 
 
+def test_recover__waits_for_the_own_release_of_a_period_that_may_be_paid(lane):
+    def awaited():
+        return list(lane.value((ROOT / "coordinator/cli/recover/queries/may_be_paid.sql").read_text(encoding="utf-8")))
+
+    result = {"seal": "a" * 64, "doubts": ["it may have been paid [may_be_paid]"]}
+    lane.decide(lane.grant_of(period()).says("finish", payload=json.dumps(result)))
+    assert awaited() == [f"settlement/{OLD}"]
+    assert lane.outcomes(dismissal(lane, code="doubts")) == "dismissed"
+    assert awaited() == []
+    release, other_release = OLD.replace("pay", "send"), OLD.replace("pay", "refund")
+    for name, after in ((release, "pay"), (other_release, "returns")):
+        lane.decide(report(name, name.partition("/")[2], calendar={"after": after}))
+    assert lane.outcomes(act("cancel", other_release, code="paid_elsewhere")) == "cancelled"
+    assert awaited() == [f"settlement/{OLD}"]
+    assert lane.outcomes(act("cancel", release, code="paid_elsewhere")) == "cancelled"
+    assert awaited() == []
+
+
 def advised_dismissal(lane, code):
     choices = lane.value("SELECT choices FROM lease.run_problems WHERE lease = %s AND code = %s", (OLD, code))
     (words,) = [choice["command"].split() for choice in choices if " dismiss " in choice["command"]]

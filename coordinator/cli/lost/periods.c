@@ -91,6 +91,19 @@ bool period_has(const struct db_result *rows, size_t row, size_t column, const c
     return strcmp(db_text(rows, row, column, NULL), text) == 0;
 }
 
+bool periods_has_successor(struct app_db *db, const char *run, bool *ret_has_successor, struct error *error) {
+    const char *job = strchr(run, '/'), *period = strchr(job + 1, '/');
+    struct buf books_run = BUF_INIT;
+    struct document *books = NULL;
+    buf_appendf(&books_run, "%.*s/~books%.*s", (int)(job - run), run, (int)(period - job), job);
+    bool is_ok = books_read_plan(db, buf_text(&books_run), &books, error);
+    const char *last_period = document_text(books, "last");
+    *ret_has_successor = last_period != NULL && strcmp(last_period, period + 1) != 0;
+    document_free(books);
+    buf_release(&books_run);
+    return is_ok;
+}
+
 /* The period may get the backup's seal again, so its release is taken back too. The record keeps its fence, so that the
  * period counts as lost until it has been started over. */
 static bool withdraw(struct app_db *db, json_t *record, struct error *error) {

@@ -6,8 +6,6 @@
 #include "coordinator/cli/recover/unbooked.h"
 #include "coordinator/report/text.h"
 
-#include <string.h>
-
 static bool compare(struct recover *recover, const char *run, struct db_result **ret_rows) {
     struct period_records records = {0};
     struct buf kinds = BUF_INIT;
@@ -81,16 +79,11 @@ static enum cli_exit start_lost_periods_over(struct recover *recover) {
     return code;
 }
 
-/* The rows are in the order of their runs. */
-static bool has_finished_successor(const struct db_result *rows, size_t row) {
-    const char *run = db_text(rows, row, PERIOD_RUN, NULL);
-    size_t job_size = (size_t)(strchr(strchr(run, '/') + 1, '/') + 1 - run);
-    return row + 1 < db_rows(rows) && strncmp(run, db_text(rows, row + 1, PERIOD_RUN, NULL), job_size) == 0 &&
-           period_has(rows, row + 1, PERIOD_IS_FINISHED, "1");
-}
-
 /* A period with a successor takes no new credit, so a start-over would not bring a lost correction back. */
-static void ask_about_other_amounts(struct recover *recover, const char *run, bool has_successor) {
+static bool ask_about_other_amounts(struct recover *recover, const char *run) {
+    bool has_successor = false;
+    if (!periods_has_successor(recover->db, run, &has_successor, &recover->error))
+        return false;
     const char *remedy =
         has_successor
             ? "If a sale or a rate is missing, enter it and start the period over. If it lacks only corrections, "
@@ -102,6 +95,7 @@ static void ask_about_other_amounts(struct recover *recover, const char *run, bo
                 "%s has other amounts than before the restore: answer its doubt in 'leasectl stuck', which names the "
                 "payees. %s",
                 run, remedy);
+    return true;
 }
 
 static bool read_may_be_paid(struct recover *recover, json_t **ret_runs) {
@@ -122,7 +116,7 @@ static enum cli_exit report_periods(struct recover *recover) {
         if (period_has(rows, i, PERIOD_VERDICT, "unfinished"))
             recover_ask(recover, "let the job compute %s again", run);
         else if (period_has(rows, i, PERIOD_VERDICT, "doubted"))
-            ask_about_other_amounts(recover, run, has_finished_successor(rows, i));
+            is_ok = ask_about_other_amounts(recover, run);
         else if (period_has(rows, i, PERIOD_VERDICT, "unreleased"))
             recover_ask(recover,
                         "have %s approved again if need be, and let its release run. It pays nobody twice. If it "
