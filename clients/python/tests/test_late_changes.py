@@ -16,6 +16,9 @@ QUERIES = {
     "original": [SALES],
     "reworded": [f"{SALES} AND amount <> 0"],
     "widened": [SALES.replace("amount", "amount, period")],
+    "doubled": [SALES.replace("amount", "2 * amount")],
+    "starred": [SALES.replace("amount", "*")],
+    "joined": ["SELECT s.*, a.* FROM statement s, advance a WHERE a.payee = 'ann' AND s.period = '{period}'"],
     "second": [SALES, "SELECT amount FROM advance WHERE payee <> '{period}'"],
     "unstable": [SALES + " AND amount > -{number}"],
 }
@@ -57,7 +60,16 @@ class MonthlyJob:
         assert self.payroll.release(lambda _: False) == "NOT_READY"
 
     def sale(self):
-        self.payroll.query("INSERT INTO statement VALUES (%s, 5)", JUNE)
+        self.payroll.query("INSERT INTO statement (period, amount) VALUES (%s, 5)", JUNE)
+
+    def edit(self):
+        self.payroll.query("UPDATE statement SET amount = 6")
+
+    def added(self):
+        self.payroll.query("ALTER TABLE statement ADD COLUMN channel varchar(9) DEFAULT 'web'")
+
+    def dropped(self):
+        self.payroll.query("ALTER TABLE statement DROP COLUMN channel")
 
     def dismiss(self):
         self.payroll.kit.dismiss_changes(KIND, f"pay/{JUNE}")
@@ -70,10 +82,13 @@ class MonthlyJob:
         insert = "INSERT INTO leasehold_test_job (run, part, fence, commits, state) VALUES (%s, '', 0, 0, 'finished')"
         self.payroll.query(insert, self.payroll.stored(f"{KIND}/~corrected/pay/{JUNE}"))
 
-    def forget(self):
+    def forget(self, member="late"):
         _, plan = self.payroll.record()
-        del plan["late"]
+        del plan[member]
         self.payroll.edit_record("last_position = %s", json.dumps(plan))
+
+    def unlisted(self):
+        self.forget("columns")
 
 
 def reported(payroll, run=f"pay/{JUNE}"):

@@ -1,4 +1,4 @@
-"""Every row of rules/seals.txt, redos.txt, books.txt and accounts.txt on each server, in both clients' kits."""
+"""The rule tables of seals, redos, changes, books and accounts on each server, in both clients' kits."""
 
 import importlib
 import re
@@ -14,6 +14,7 @@ from shops import shop_on
 sys.path.append(f"{ROOT}/clients/python/tests")
 payroll_on, seals = importlib.import_module("payroll").payroll_on, importlib.import_module("test_seals")
 redos, books = importlib.import_module("test_redos"), importlib.import_module("test_books_rules")
+changes = importlib.import_module("test_late_changes")
 LACKS = {"postgresql": "lenient float", "mariadb": "filter", "mysql": "lenient filter"}
 IGNORING_CASE = "CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level1', deterministic = false)"
 # The results of the rows in which MariaDB differs most from the embedded databases of the clients' own suites: floats,
@@ -65,6 +66,18 @@ def test_redos_in_python(shop):
             for row in table:
                 with payroll_on(stack.database, shop.collation) as payroll:
                     check(payroll, row)
+
+
+def test_changes_in_python(shop):
+    with stack_of(shop, "driver") as stack:
+        for row in changes.rows("changes", 5):
+            with payroll_on(stack.database, shop.collation) as payroll:
+                changes.test_change(payroll, row)
+
+
+def test_changes_in_java(shop):
+    environment = {"PAYROLL_DATABASE": shop.jdbc_url, "PAYROLL_PAYEE": f"varchar(40) {shop.collation}"}
+    assert run_java("LateChangesTest#changes", environment=environment) == len(changes.rows("changes", 5))
 
 
 def test_books_in_python(shop):

@@ -137,6 +137,10 @@ class Basis:
         """What identifies each watched query, in the order of `sources`."""
         return []
 
+    def watched_columns(self) -> dict[str, list[str]]:
+        """The names of each watched query's columns, by its key."""
+        return {}
+
     def find_unfiltered_watches(self) -> list[int]:
         """The numbers of the watched queries that have no WHERE, and so cannot be about one period."""
         return []

@@ -85,6 +85,9 @@ class RunBasis(Basis):
     def watch_keys(self) -> list[str]:
         return [watcher.key for watcher in self._watchers]
 
+    def watched_columns(self) -> dict[str, list[str]]:
+        return {watcher.key: watcher.columns for watcher in self._watchers}
+
     def find_unfiltered_watches(self) -> list[int]:
         return [number for number, watcher in enumerate(self._watchers) if watcher.is_unfiltered]
 

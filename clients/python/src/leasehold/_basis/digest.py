@@ -49,14 +49,14 @@ def of_attempt(
     return VERSION + hashlib.sha256("".join(lines).encode()).hexdigest() if lines else None
 
 
-def of_query(driver: Any, query: str | None, parameters: Any) -> str:
-    """None stands for a query that Django knows to be empty."""
+def of_query(driver: Any, query: str | None, parameters: Any, columns: list[str] | None = None) -> str:
+    """None stands for a query that Django knows to be empty. If rows are sent, `columns` gets their names."""
     if query is None:
         return "0" if sql.dialect(driver) == sql.POSTGRESQL else of_rows(())
     if sql.dialect(driver) == sql.POSTGRESQL:
         return str(sql.text_of(sql.rows(driver, POSTGRESQL.replace("{query}", as_subquery(query)), parameters)[0][0]))
     with _unconverted(driver):
-        return of_rows(_stream(driver, query, parameters))
+        return of_rows(_stream(driver, query, parameters, columns))
 
 
 def of_rows(rows: Iterable[Sequence[Any]]) -> str:
@@ -110,10 +110,14 @@ def _unconverted(driver: Any) -> Iterator[None]:
         yield
 
 
-def _stream(driver: Any, statement: str, parameters: Any) -> Iterator[tuple[Any, ...]]:
+def _stream(
+    driver: Any, statement: str, parameters: Any, columns: list[str] | None = None
+) -> Iterator[tuple[Any, ...]]:
     buffering = (name for name in ("pymysql", "MySQLdb") if sql.is_from(driver, name))
     unbuffered = [importlib.import_module(f"{name}.cursors").SSCursor for name in buffering]
     with contextlib.closing(driver.cursor(*unbuffered[:1])) as cursor:
         cursor.execute(statement, *[parameters] if parameters else [])
+        if columns is not None:
+            columns += [column[0] for column in cursor.description]
         while part := cursor.fetchmany(FETCH_ROWS):
             yield from map(sql.values_of, part)

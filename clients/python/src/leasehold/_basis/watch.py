@@ -19,7 +19,7 @@ from .._db.sources import sources_of
 from .._errors import LeaseError, NotCommitted
 from .._link.link import clock
 from .._types import DatabaseSource, Query
-from . import digest, fast_digest
+from . import columns, digest, fast_digest
 from .selects import as_literal, bind_times, has_time
 
 LAG_RETRY_S = 0.2
@@ -98,6 +98,8 @@ class Watcher:
         self._tables: dict[str, str] = {}  # the schema of each table that the query does not qualify
         self._is_fast = False
         self.text = ""
+        self.columns: list[str] = []
+        """The names of the result's columns, as `take` or `read_now` has found them."""
         self.first_digest_s = 0.0
 
     def __str__(self) -> str:
@@ -123,7 +125,13 @@ class Watcher:
 
     def read_now(self) -> str:
         """The digest of its present rows, outside any attempt."""
-        return self._primary.read(self._primary.scope_of_work(), self._digest)
+        return self._primary.read(self._primary.scope_of_work(), self._digest_with_columns)
+
+    def narrowed_to(self, wanted: list[str]) -> Watcher | None:
+        """Returns the query for these of its columns. None if it lacks one."""
+        narrowed = copy.copy(self)
+        narrowed._statement = self._statement and columns.narrow(self._statement, self.columns, wanted)
+        return narrowed if narrowed._statement else None
 
     def as_before(self) -> Watcher:
         """With its times as literals. Release 0.5.0 stored a finished period's digest under that one's key."""
@@ -270,9 +278,17 @@ class Watcher:
         self.names = statements.names(self._statement or "", sql.dialect(driver))
         self._tables = self._tables_in(driver)
         began = clock()
-        text = self._digest(driver)
+        text = self._digest_with_columns(driver)
         self.first_digest_s = clock() - began
         return text
+
+    def _digest_with_columns(self, driver: Any) -> str:
+        self.columns = []
+        if sql.dialect(driver) != sql.POSTGRESQL:
+            return digest.of_query(driver, self._statement, self._parameters, self.columns)
+        if self._statement:
+            self.columns = columns.read(driver, self._statement, self._parameters)
+        return self._digest(driver)
 
     def _digest_beside_work(self, driver: Any) -> str:
         """The work's open transaction has read the tables, so whoever locks them waits for it, and for this query."""

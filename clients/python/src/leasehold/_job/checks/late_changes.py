@@ -55,17 +55,18 @@ class LateChangeCheck:
 
     def _find_changes(self, period: Period, row: JobRow, watchers: Watchers, *, is_recent: bool) -> Plan:
         late = row.plan.late or _note_of_earlier_client(row)
-        digests = WatchedDigests(self._job, period, row.plan.watched_digests, late.former, is_recent=is_recent)
+        digests = WatchedDigests(self._job, period, row.plan, is_recent=is_recent)
         for change in (digests.find_change(watchers), self._compare_earlier_job(period, digests.present)):
             if change:
                 log.warning("%s has finished, but %s", self._job.run_of(period.name), change)
                 # The time tells this change from an earlier one with the same words.
                 now = datetime.now(UTC).isoformat(timespec="milliseconds")
                 late = late.with_change(change.with_suffix(messages.NOTICED_AT(now)))
-        if not late.changes and digests.present == row.plan.watched_digests:
-            return row.plan
+        plan = replace(row.plan, watched_columns=digests.columns)
+        if not late.changes and digests.present == plan.watched_digests:
+            return plan
         late = replace(late, former=digests.former, holds=self._job.holds_on_change)
-        return replace(row.plan, watched_digests=digests.present, late=late)
+        return replace(plan, watched_digests=digests.present, late=late)
 
     def _compare_earlier_job(self, period: Period, digests: dict[str, str]) -> Reason | None:
         if not self._job.after or EARLIER_JOB not in digests:

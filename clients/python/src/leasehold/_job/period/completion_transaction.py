@@ -91,7 +91,8 @@ class CompletionTransaction:
         if counts:
             plan = replace(plan, row_counts=counts)
         if digests := watched_digests.choose(job, held.period, held.basis.watch_keys(), self._row.basis):
-            plan = replace(plan, watched_digests=digests)
+            columns = watched_digests.columns_of(digests, held.basis.watched_columns())
+            plan = replace(plan, watched_digests=digests, watched_columns=columns)
         if job.totals:
             plan = replace(plan, totals=totals_as_text(call_function(job.totals, held.chunk_in(self._opened))))
         watches_rates = bool(self._find_shared_watches(digests))

@@ -85,6 +85,8 @@ class Plan:
     """The published sums by name, as decimal text."""
     watched_digests: dict[str, str] = field(default_factory=dict)
     """The digests that later calls compare, to find changes after the finish."""
+    watched_columns: dict[str, list[str]] = field(default_factory=dict)
+    """The columns that each of those digests covers, under the same key. Release 0.9.0 recorded none."""
     doctor_codes: list[str] = field(default_factory=list)
     """The codes of what `leasectl doctor` reports about the job."""
     doubts: list[str] = field(default_factory=list)
@@ -192,6 +194,7 @@ _KEYS = {
     "row_counts": "rows",
     "totals": "totals",
     "watched_digests": "watched",
+    "watched_columns": "columns",
     "seal": "seal",
     "has_statement": "statement",
     "accounts": "accounts",

@@ -26,6 +26,9 @@ class LateChangesTest {
             "original", List.of(SALES),
             "reworded", List.of(SALES + " AND amount <> 0"),
             "widened", List.of(SALES.replace("amount", "amount, period")),
+            "doubled", List.of(SALES.replace("amount", "2 * amount")),
+            "starred", List.of(SALES.replace("amount", "*")),
+            "joined", List.of("SELECT s.*, a.* FROM statement s, advance a WHERE a.payee = 'ann' AND s.period = '%s'"),
             "second", List.of(SALES, "SELECT amount FROM advance WHERE payee <> '%s'"),
             "unstable", List.of(SALES + " AND amount > -%d"));
 
@@ -52,11 +55,15 @@ class LateChangesTest {
                     case "month" -> now = now.plus(Duration.ofDays(31));
                     case "rezoned" -> calendar = JobCalendar.of(Every.MONTH, "2026-07", "Asia/Seoul");
                     case "unapproved" -> assertEquals("NOT_READY", payroll.release(result -> false));
-                    case "sale" -> payroll.query("INSERT INTO statement VALUES (?, 5)", JUNE);
+                    case "sale" -> payroll.query("INSERT INTO statement (period, amount) VALUES (?, 5)", JUNE);
+                    case "edit" -> payroll.query("UPDATE statement SET amount = 6");
+                    case "added" -> payroll.query("ALTER TABLE statement ADD COLUMN channel varchar(9) DEFAULT 'web'");
+                    case "dropped" -> payroll.query("ALTER TABLE statement DROP COLUMN channel");
                     case "dismiss" -> payroll.kit.dismissChanges(KIND, Payroll.NAME);
                     case "redo" -> payroll.startOver();
                     case "corrected" -> redoCorrected();
-                    case "forget" -> payroll.editRecord("last_position = replace(last_position, 'late\"', 'x\"')");
+                    case "forget" -> forget("late");
+                    case "unlisted" -> forget("columns");
                     case "v2", "v3" -> version = Integer.parseInt(event.substring(1));
                     default -> queries = QUERIES.get(event);
                 }
@@ -72,6 +79,10 @@ class LateChangesTest {
                 call.watch(period -> new Query(query.formatted(period.name(), queryCount++), new Object[0]));
             }
             (holds ? call : call.holdOnChange(false)).execute(payroll::pay);
+        }
+
+        private void forget(String member) {
+            payroll.editRecord("last_position = replace(last_position, '" + member + "\"', 'x\"')");
         }
 
         private void redoCorrected() {

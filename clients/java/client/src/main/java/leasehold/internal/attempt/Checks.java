@@ -16,8 +16,8 @@ public interface Checks {
         void close();
     }
 
-    /** The guarded rows or a watched query, as they were after the grant. */
-    record Source(String name, String digest) {}
+    /** The guarded rows or a watched query, as they were after the grant. Only a query has columns. */
+    record Source(String name, String digest, List<String> columns) {}
 
     default List<Source> sources() {
         return List.of();

@@ -2,11 +2,11 @@ package leasehold.internal.basis;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Stream;
 import leasehold.BasisChangedException;
 import leasehold.LeaseException;
 import leasehold.LeaseLostException;
@@ -77,9 +77,13 @@ public final class Basis implements Checks {
     public List<Source> sources() {
         Set<String> types = verifier == null ? Set.of() : verifier.guards.types();
         String rows = pinned != null ? pinned : types.isEmpty() ? standIn : verifier.digestRows();
-        return Stream.concat(Stream.of(new Source("the guarded rows of " + String.join(", ", types), rows)),
-                watches.stream().map(watch -> new Source("the result of " + watch, watch.first())))
-                .map(source -> new Source(source.name(), FastDigest.toStored(source.digest()))).toList();
+        List<Source> sources = new ArrayList<>();
+        String nameOfRows = "the guarded rows of " + String.join(", ", types);
+        sources.add(new Source(nameOfRows, FastDigest.toStored(rows), List.of()));
+        for (Watch watch : watches) {
+            sources.add(new Source("the result of " + watch, FastDigest.toStored(watch.first()), watch.columns()));
+        }
+        return sources;
     }
 
     @Override

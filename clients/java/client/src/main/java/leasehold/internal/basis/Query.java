@@ -9,6 +9,8 @@ import java.sql.Timestamp;
 import java.sql.Types;
 import java.text.SimpleDateFormat;
 import java.time.OffsetDateTime;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
@@ -53,7 +55,12 @@ public record Query(String sql, Object[] parameters) {
         if (subquery != null) {
             return Dialect.value(connection, POSTGRESQL.replace("{query}", subquery), parameters);
         }
-        return Interceptor.exempt(() -> rows(connection, false)).text();
+        return readRows(connection, new ArrayList<>());
+    }
+
+    /** Hashes the rows in this process, and adds the names of their columns to the list. */
+    String readRows(Connection connection, List<String> names) throws SQLException {
+        return Interceptor.exempt(() -> rows(connection, false, names)).text();
     }
 
     /** Returns the parameters of a statement that has further ones ahead of this query. */
@@ -75,12 +82,15 @@ public record Query(String sql, Object[] parameters) {
 
     /** As release 0.3.0 did, from the driver's text for each value. */
     public String readOld(Connection connection) throws SQLException {
-        return Interceptor.exempt(() -> rows(connection, true)).oldText();
+        return Interceptor.exempt(() -> rows(connection, true, new ArrayList<>())).oldText();
     }
 
     /** As releases up to 0.5.0 did on MySQL under a driver's wrapper. Null without one. */
     String readAsWrapped(Connection connection) throws SQLException {
-        return Drivers.isWrapped(connection) ? Interceptor.exempt(() -> rows(connection, true)).text() : null;
+        if (!Drivers.isWrapped(connection)) {
+            return null;
+        }
+        return Interceptor.exempt(() -> rows(connection, true, new ArrayList<>())).text();
     }
 
     @Override
@@ -88,7 +98,7 @@ public record Query(String sql, Object[] parameters) {
         return '"' + Wire.reason(sql, 100) + '"';
     }
 
-    private Digests.Rows rows(Connection connection, boolean isOld) throws SQLException {
+    private Digests.Rows rows(Connection connection, boolean isOld, List<String> names) throws SQLException {
         String driver = Drivers.nameOf(connection);
         try (PreparedStatement query = prepare(connection, driver, isOld)) {
             query.setFetchSize(driver.equals("MySQL") ? Integer.MIN_VALUE : FETCH_ROWS); // else all rows are loaded
@@ -97,6 +107,7 @@ public record Query(String sql, Object[] parameters) {
             var columns = new Column[rows.getMetaData().getColumnCount()];
             for (int i = 0; i < columns.length; i++) {
                 columns[i] = reader(rows.getMetaData(), i + 1, isOld ? "" : driver);
+                names.add(rows.getMetaData().getColumnLabel(i + 1));
             }
             var sum = new Digests.Rows();
             for (var values = new byte[columns.length][]; rows.next(); sum.add(values)) {

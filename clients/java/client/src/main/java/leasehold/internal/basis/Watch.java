@@ -2,6 +2,8 @@ package leasehold.internal.basis;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.regex.Pattern;
 import javax.sql.DataSource;
 import leasehold.LeaseException;
@@ -20,6 +22,7 @@ public final class Watch {
     private static final int LOCK_TIMEOUT_MYSQL = 1205;
 
     private final Query query;
+    private final DataSource source;
     private final Database database;
     /** Null unless the work reads a replica. */
     private final Watch replica;
@@ -29,11 +32,13 @@ public final class Watch {
     private volatile String address;
     private volatile String schema;
     private volatile String first;
+    private volatile List<String> columns = List.of();
     private volatile long firstDigestMs;
     private volatile boolean isFast;
 
     public Watch(Query query, DataSource source, DataSource replica, boolean followsWork) {
         this.query = query;
+        this.source = source;
         this.followsWork = followsWork;
         this.replica = replica == null ? null : new Watch(query, replica, null, false);
         database = new Database(source);
@@ -49,7 +54,7 @@ public final class Watch {
     String take() {
         first = read(connection -> {
             long began = Link.now();
-            String text = digest(connection);
+            String text = digestWithColumns(connection);
             firstDigestMs = Link.now() - began;
             return text;
         });
@@ -58,7 +63,23 @@ public final class Watch {
 
     /** In the form that a job stores. */
     public String digestNow() {
-        return FastDigest.toStored(read(this::digest));
+        return FastDigest.toStored(read(this::digestWithColumns));
+    }
+
+    /** Returns the names of the result's columns, as {@link #take} or {@link #digestNow} has found them. */
+    public List<String> columns() {
+        return columns;
+    }
+
+    /** Returns a watch of these of its columns, or null if it lacks one. */
+    public Watch narrowedTo(List<String> wanted) {
+        Query narrower = Columns.narrow(query, dialect, columns, wanted);
+        if (narrower == null) {
+            return null;
+        }
+        var narrowed = new Watch(narrower, source, null, false);
+        narrowed.isFast = isFast;
+        return narrowed;
     }
 
     /** Whether an earlier release would store that digest for the present rows, under a driver's wrapper. */
@@ -136,6 +157,17 @@ public final class Watch {
 
     private String digest(Connection connection) throws SQLException {
         return isFast ? FastDigest.read(query, connection) : query.read(connection);
+    }
+
+    private String digestWithColumns(Connection connection) throws SQLException {
+        if (query.asSubquery(connection) != null) {
+            columns = Columns.read(query, connection);
+            return digest(connection);
+        }
+        List<String> names = new ArrayList<>();
+        String text = query.readRows(connection, names);
+        columns = names;
+        return text;
     }
 
     private <T> T read(Borrowed.Work<T> reading) {

@@ -119,9 +119,9 @@ public record LateChangeCheck(JobStore job, String earlierJob, Watches watches, 
             }
         }
         if (late.isEmpty() && digests.present.equals(plan.watchedDigests())) {
-            return plan;
+            return plan.withWatched(plan.watchedDigests(), digests.columns);
         }
-        return plan.withWatchedDigests(digests.present)
+        return plan.withWatched(digests.present, digests.columns)
                 .withLate(late.afterComparison(digests.former, watches.holdsOnChange));
     }
 

@@ -24,11 +24,14 @@ final class WatchedDigests {
     /** After the comparison, these two maps have the digests to store. */
     final Map<String, String> present = new LinkedHashMap<>();
     final Map<String, String> former;
+    /** The columns that each present digest covers. */
+    final Map<String, List<String>> columns = new LinkedHashMap<>();
 
     private final String run;
     private final LateChangeCheck.Watches watches;
     /** No query has claimed these stored digests yet. */
     private final Map<String, String> unused;
+    private final Map<String, List<String>> storedColumns;
     private final boolean isFast;
     private final boolean isRecent;
 
@@ -38,6 +41,7 @@ final class WatchedDigests {
         this.watches = watches;
         unused = new LinkedHashMap<>(plan.watchedDigests());
         former = new LinkedHashMap<>(plan.late().formerDigests());
+        storedColumns = plan.watchedColumns();
         isFast = unused.keySet().stream().anyMatch(key -> key.startsWith(FastDigest.PREFIX));
         if (unused.containsKey(BasisDigests.EARLIER_JOB_KEY)) {
             present.put(BasisDigests.EARLIER_JOB_KEY, unused.remove(BasisDigests.EARLIER_JOB_KEY));
@@ -51,17 +55,24 @@ final class WatchedDigests {
     /** Returns null if nothing has changed. */
     Reason findChange(PeriodSpan period) {
         List<Query> changed = new ArrayList<>();
+        List<Query> differing = new ArrayList<>();
         List<Query> unknown = new ArrayList<>();
         for (Query query : watches.queries().apply(period)) {
             String stored = takeDigest(keyOf(query));
             if (stored == null) {
                 unknown.add(query);
-            } else if (hasChanged(query, stored)) {
+                continue;
+            }
+            Watch watch = watchOf(query, stored.startsWith(FastDigest.PREFIX));
+            List<String> covered = storedColumns.get(FastDigest.prefixOf(stored) + keyOf(query));
+            if (hasChanged(query, watch, stored) && !hasOnlyGainedColumns(watch, covered, stored)) {
                 Link.LOG.info("{}: the result of this watched query has changed: {}", run, query);
-                changed.add(query);
+                (hasLostColumn(watch, covered) ? differing : changed).add(query);
             }
         }
-        List<Query> differing = unknown.isEmpty() ? List.of() : adopt(unknown, period);
+        if (!unknown.isEmpty()) {
+            differing.addAll(adopt(unknown, period));
+        }
         if (!unused.isEmpty()) {
             former.clear();
             former.putAll(unused);
@@ -84,9 +95,8 @@ final class WatchedDigests {
         return null;
     }
 
-    private boolean hasChanged(Query query, String stored) {
-        Watch watch = watchOf(query, stored.startsWith(FastDigest.PREFIX));
-        String digest = keep(query, watch.digestNow());
+    private boolean hasChanged(Query query, Watch watch, String stored) {
+        String digest = readAndKeep(query, watch);
         if (!FastDigest.prefixOf(digest).equals(FastDigest.prefixOf(stored))) {
             Link.LOG.warn("{}: {}, so only later changes will be reported", run, Messages.OTHER_DIGEST_FORM.of());
             return false;
@@ -95,21 +105,43 @@ final class WatchedDigests {
         return !isArchived && !digest.equals(stored) && !watch.hasWrappedDigest(stored);
     }
 
+    /** Tells whether the columns that a stored digest has covered still give that digest. They may be null. */
+    private static boolean hasOnlyGainedColumns(Watch watch, List<String> covered, String stored) {
+        Watch narrowed = covered == null || covered.equals(watch.columns()) ? null : watch.narrowedTo(covered);
+        return narrowed != null && narrowed.digestNow().equals(stored);
+    }
+
+    /** Then nothing can show whether its rows have changed, as with a new query. */
+    private static boolean hasLostColumn(Watch watch, List<String> covered) {
+        return covered != null && !watch.columns().containsAll(covered);
+    }
+
     /** Begins to compare the queries of a new deployment. Returns those that replace one with another result. */
     private List<Query> adopt(List<Query> unknown, PeriodSpan period) {
         // The queries are made again, because one that differs each time, as by the time of day, cannot be compared.
         List<String> comparable = watches.keysOf(period);
-        List<String> replaced = new ArrayList<>(unused.values());
+        Map<String, String> replaced = new LinkedHashMap<>(unused);
         List<Query> differing = new ArrayList<>();
         for (Query query : unknown) {
-            if (comparable.contains(keyOf(query))) {
-                String digest = keep(query, watchOf(query, isFast).digestNow());
-                if (!replaced.remove(digest)) {
-                    differing.add(query);
-                }
+            if (comparable.contains(keyOf(query)) && !takeSameResult(query, replaced)) {
+                differing.add(query);
             }
         }
         return replaced.isEmpty() ? List.of() : differing;
+    }
+
+    /** Removes a digest that the query still gives from the replaced ones. Returns false if there is none. */
+    private boolean takeSameResult(Query query, Map<String, String> replaced) {
+        Watch watch = watchOf(query, isFast);
+        String digest = readAndKeep(query, watch);
+        for (String key : replaced.keySet()) {
+            String stored = replaced.get(key);
+            if (digest.equals(stored) || hasOnlyGainedColumns(watch, storedColumns.get(key), stored)) {
+                replaced.remove(key);
+                return true;
+            }
+        }
+        return false;
     }
 
     private Watch watchOf(Query query, boolean prefersFastForm) {
@@ -120,8 +152,11 @@ final class WatchedDigests {
         return watch;
     }
 
-    private String keep(Query query, String digest) {
-        present.put(FastDigest.prefixOf(digest) + keyOf(query), digest);
+    private String readAndKeep(Query query, Watch watch) {
+        String digest = watch.digestNow();
+        String key = FastDigest.prefixOf(digest) + keyOf(query);
+        present.put(key, digest);
+        columns.put(key, watch.columns());
         return digest;
     }
 

@@ -10,6 +10,7 @@ import java.util.stream.Stream;
 import leasehold.internal.attempt.Checks.Source;
 import leasehold.internal.basis.FastDigest;
 import leasehold.internal.job.spec.JobSpec;
+import leasehold.internal.job.store.Plan;
 import leasehold.internal.text.Messages;
 
 /**
@@ -31,7 +32,7 @@ public final class BasisDigests {
         sources = new ArrayList<>(rowsAndQueries);
         if (spec.hasEarlierJob()) {
             String name = "the period of the job " + spec.earlierJob();
-            sources.add(new Source(name, Objects.toString(earlierJobDigest, "")));
+            sources.add(new Source(name, Objects.toString(earlierJobDigest, ""), List.of()));
         }
     }
 
@@ -71,25 +72,28 @@ public final class BasisDigests {
         return !spec.hasEarlierJob() || digestsIn(storedBasis).contains(earlierJobDigest);
     }
 
-    /** Returns the digests that the output was computed from, and that a calendar job compares after the finish. */
-    public Map<String, String> toCompareLater(String storedBasis) {
+    /** Adds the digests that the output was computed from, and that a calendar job compares after the finish. */
+    public Plan addToCompareLater(Plan plan, String storedBasis) {
         List<String> stored = digestsIn(storedBasis);
         if (!spec.hasCalendar() || stored.size() != sources.size()) {
-            return Map.of();
+            return plan.withWatched(Map.of(), Map.of());
         }
         Map<String, String> digests = new HashMap<>();
+        Map<String, List<String>> columns = new HashMap<>();
         List<String> keys = spec.basis().watchKeys().get();
         for (int index = 0; index < keys.size(); index++) {
             if (keys.get(index) != null) {
                 String digest = stored.get(index + 1); // The guarded rows come first.
                 // The key names the form too, so that a client without that form passes over the digest.
-                digests.put(FastDigest.prefixOf(digest) + keys.get(index), digest);
+                String key = FastDigest.prefixOf(digest) + keys.get(index);
+                digests.put(key, digest);
+                columns.put(key, sources.get(index + 1).columns());
             }
         }
         if (earlierJobDigest != null && !spec.isRelease()) {
             digests.put(EARLIER_JOB_KEY, earlierJobDigest);
         }
-        return digests;
+        return plan.withWatched(digests, columns);
     }
 
     /** Reads the version that {@link #text} has written. The text may be null. */

@@ -95,8 +95,8 @@ final class CompletionTransaction {
         transaction.flush();
         plan = plan.withRowCounts(counts)
                 .withTotals(totals)
-                .withDoctorCodes(findDoctorCodes())
-                .withWatchedDigests(work.basis.toCompareLater(record.period.basis()));
+                .withDoctorCodes(findDoctorCodes());
+        plan = work.basis.addToCompareLater(plan, record.period.basis());
         if (spec.hasSeal()) {
             plan = plan.withOutputUse(work.warnings.findOutputUse(work.tables()));
         }

@@ -252,8 +252,14 @@ public final class Plan {
         return StoredJson.membersOf(json.path("watched"), JsonNode::asText);
     }
 
-    public Plan withWatchedDigests(Map<String, String> digests) {
-        return with("watched", digests);
+    /** Returns the columns that each of those digests covers, under the same key. Release 0.9.0 recorded none. */
+    public Map<String, List<String>> watchedColumns() {
+        return StoredJson.membersOf(json.path("columns"), StoredJson::textsIn);
+    }
+
+    public Plan withWatched(Map<String, String> digests, Map<String, List<String>> columns) {
+        Plan watched = with("watched", digests);
+        return columns.equals(watchedColumns()) ? watched : watched.with("columns", columns);
     }
 
     /** Tells whether a job that watches current rows has committed chunks without comparing them. */
