@@ -44,6 +44,19 @@ def test_successor(site, changes, names, stored, result):
     assert line == {"doubt": "queued", "kept": "none", "-": "quarantined"}[result]
 
 
+@pytest.mark.parametrize(("changes", "names", "stored", "result"), rows("successors", 4))
+def test_successor__keeps_an_orphan_and_its_thumbnail(site, changes, names, stored, result):
+    site.put("old", "old.small")
+    site.put_beside("old", stored)
+    site.use(*words(names))
+    for change in changes.split():
+        site.rename(*change.split(">"))
+    report = site.report()
+    assert report["old.small"].startswith("derived") == (result != "-")
+    if not stored.startswith("="):
+        assert report.get("old", "").endswith("[successor_missing]") == (result == "doubt")
+
+
 def test_successor__keeps_the_file_for_a_check_that_cannot_be_surveyed(site):
     site.deleter = site.new_deleter(lambda _, keys: {"./docs/a"}.intersection(keys))
     site.rename("docs/a", "./docs/a")

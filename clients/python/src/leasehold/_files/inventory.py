@@ -36,6 +36,11 @@ class Facts:
     def is_stored(self) -> bool:
         return self.size is not None or self.copy_size is not None
 
+    @property
+    def is_left_over(self) -> bool:
+        """Whether its file is in place, and nothing is about to remove it."""
+        return self.size is not None and self.copy_size is None and not self.is_queued
+
     def add(self, fact: int, value: Any) -> None:
         if fact == _OBJECT:
             self.size, self.is_old = value

@@ -19,7 +19,7 @@ from .inventory import Facts, Inventory
 from .orphans import Orphans, Stage
 from .restore import NAMED_BY_OPERATOR
 from .spool import Spool, pages
-from .successors import find_need
+from .successors import Need, find_need
 from .usage import KEYS_PER_QUESTION
 
 _PROGRESS_EVERY = 50_000
@@ -141,9 +141,13 @@ class Report:
 
     def _check(self, unnamed: dict[str, Facts]) -> Iterator[Finding]:
         used = self._find_other_uses(list(unnamed))
+        needs = self._find_needs([key for key, facts in unnamed.items() if facts.is_left_over and key not in used])
         for key, facts in unnamed.items():
             if key in used:
                 yield from self._report_used(key, facts, used[key])
+            elif key in needs:
+                self._protect_derived(key)
+                yield Finding("orphan", key, facts.size, f"is kept: {needs[key].reason}")
             else:
                 yield from self._report_unused(key, facts)
 
@@ -155,6 +159,15 @@ class Report:
         aliased = self._aliases.linked_or_folded([key for key in keys if key not in used])
         # A column gives no reason if only its lenient collation matches, and then the row opens another file.
         return used | {key: reason for key, reason in self._context.find_used(aliased).items() if reason}
+
+    def _find_needs(self, keys: list[str]) -> dict[str, Need]:
+        """A renamed row's file is not queued if another row had it then. That row may have left without a trace."""
+        needs = {}
+        for page in pages(keys, KEYS_PER_QUESTION):
+            for key, successors in self._context.successors(page).items():
+                if need := find_need(self._context, key, successors):
+                    needs[key] = need
+        return needs
 
     def _report_used(self, key: str, facts: Facts, reason: str | None) -> Iterator[Finding]:
         name = self._store._name_of(key)

@@ -66,6 +66,25 @@ class FileNamesTest {
         });
     }
 
+    @TestFactory
+    Stream<DynamicTest> aSuccessorKeepsAnOrphanAndItsThumbnail() {
+        return each("successors", 4, row -> {
+            try (var site = new FileSite(folders).withLinks()) {
+                String result = row.get(3);
+                site.put("old old.small");
+                site.putBeside("old", row.get(2));
+                site.useAll(row.get(1));
+                words(row.get(0)).forEach(change -> site.rename(change.split(">")[0], change.split(">")[1]));
+                Map<String, String> report = site.report();
+                assertEquals(!result.equals("-"), report.get("old.small").startsWith("derived"));
+                if (!row.get(2).startsWith("=")) {
+                    String line = report.getOrDefault("old", "");
+                    assertEquals(result.equals("doubt"), line.endsWith("[successor_missing]"));
+                }
+            }
+        });
+    }
+
     @Test
     void aSuccessorKeepsTheFileForACheckThatCannotBeSurveyed() throws Exception {
         try (var site = new FileSite(folders).withLinks()) {

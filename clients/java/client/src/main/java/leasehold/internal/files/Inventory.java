@@ -43,6 +43,11 @@ final class Inventory implements Closeable {
             return size != null || copySize != null;
         }
 
+        /** Tells whether its file is in place, and nothing is about to remove it. */
+        boolean isLeftOver() {
+            return size != null && copySize == null && !isQueued;
+        }
+
         private void add(Fact fact, String[] values) {
             switch (fact) {
                 case OBJECT -> {

@@ -11,6 +11,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.LongPredicate;
+import java.util.stream.Gatherers;
 import leasehold.Finding;
 import leasehold.Store;
 import leasehold.internal.files.Catalog.TableColumn;
@@ -167,9 +168,16 @@ public final class Report {
 
     private void check(List<Facts> unnamed) throws Exception {
         Map<String, String> used = findOtherUses(unnamed.stream().map(facts -> facts.key).toList());
+        Map<String, Successors.Need> needs = findNeeds(unnamed.stream()
+                .filter(facts -> facts.isLeftOver() && !used.containsKey(facts.key))
+                .map(facts -> facts.key)
+                .toList());
         for (Facts facts : unnamed) {
             if (used.containsKey(facts.key)) {
                 reportUsed(facts, used.get(facts.key));
+            } else if (needs.containsKey(facts.key)) {
+                protectDerived(facts.key);
+                emit(new Finding("orphan", facts.key, facts.size, "is kept: " + needs.get(facts.key).reason()));
             } else {
                 reportUnused(facts);
             }
@@ -187,6 +195,20 @@ public final class Report {
         // A column gives no reason if only its lenient collation matches, and then the row opens another file.
         used.values().removeIf(Objects::isNull);
         return used;
+    }
+
+    /** A renamed row's file is not queued if another row had it then. That row may have left without a trace. */
+    private Map<String, Successors.Need> findNeeds(List<String> keys) throws Exception {
+        Map<String, Successors.Need> needs = new HashMap<>();
+        for (List<String> page : keys.stream().gather(Gatherers.windowFixed(Usage.KEYS_PER_QUESTION)).toList()) {
+            for (Map.Entry<String, List<String>> renamed : context.successors(page).entrySet()) {
+                Successors.Need need = new Successors(context, renamed.getKey()).findNeed(renamed.getValue());
+                if (need != null) {
+                    needs.put(renamed.getKey(), need);
+                }
+            }
+        }
+        return needs;
     }
 
     private void reportUsed(Facts facts, String reason) {
