@@ -57,6 +57,9 @@ int main(int count, char **words) {
     sigaddset(&signals, SIGUSR2);
     sigprocmask(SIG_BLOCK, &signals, NULL); /* also in the threads of the client library */
     rd_kafka_mock_cluster_t *cluster = rd_kafka_mock_cluster_new(new_producer(rd_kafka_conf_new()), 1);
+    /* In librdkafka 2.0, the mock's later versions of this answer cannot be read if they have several partitions. */
+    constexpr int16_t list_offsets = 2;
+    rd_kafka_mock_set_apiversion(cluster, list_offsets, 0, 3);
     for (int i = 3; i >= 0; i--) { /* the first one last: it is filled */
         snprintf(topic, sizeof topic, "%s%s", prefix ? prefix : "", names[i]);
         rd_kafka_mock_topic_create(cluster, topic, i == 0 ? PARTITIONS : 1, 1);
