@@ -26,6 +26,7 @@ STORED = {
     "rows": {"payout.period": 7},
     "totals": {"gross": "6.50"},
     "watched": {"after": "digest"},
+    "columns": {"key": ["amount"]},
     "lacks": ["no_check"],
     "doubts": ["a doubt"],
     "seal": "digest",
