@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from frameworks import Contract, client_of, django, leasehold, sqlalchemy, stack_of
+from leasehold._basis.watch import Watchers
 from postgres import Database, Postgres
 from processes import run as run_program
 from services import result_of, state_of
@@ -219,6 +220,25 @@ def test_query__in_the_forms_of_the_frameworks(client, shop, contract, name, for
             shop.query(edit(contract + 1))
         with pytest.raises(leasehold.BasisChanged), client.run("settlement", name, **options):
             shop.query(edit(contract))
+
+
+@pytest.mark.parametrize("form", ["django", "sqlalchemy", "driver"])
+def test_query_with_further_columns__gives_the_digest_of_the_former_ones(shop, contract, form):
+    shop.query(f"UPDATE contract SET memo = '정산 100%' WHERE id = {contract}")
+    with stack_of(shop, form) as stack, contextlib.closing(Watchers(stack.database)) as watchers:
+
+        def query_of(*names):
+            if form == "django":
+                return Contract.objects.using(stack.database).filter(id=contract, memo__endswith="100%").values(*names)
+            if form == "sqlalchemy":
+                table = sqlalchemy.table("contract", *map(sqlalchemy.column, ["id", "rate", "memo"]))
+                return sqlalchemy.select(table.c[names]).where(table.c.id == contract, table.c.memo == "정산 100%")
+            mark = "?" if shop.dialect == "sqlite" else "%s"
+            return leasehold.Watch(f"SELECT {', '.join(names)} FROM contract WHERE id = {mark}; -- one", [contract])
+
+        former, widened = watchers.of([query_of("id", "memo"), query_of("id", "rate", "memo")])
+        assert widened.read_now() != former.read_now()
+        assert widened.narrowed_to(former.columns).read_now() == former.read_now()
 
 
 @pytest.mark.parametrize(
