@@ -93,7 +93,8 @@ def test_lenient_collation__does_not_end_the_doubt_about_a_renamed_row(site):
     site.put("old", "OLD")
     site.rename("old", "new")
     site.delete("old")
-    assert site.report()["old"].endswith("[successor_missing]")
+    line = site.report()["old"]
+    assert line.startswith("queued") and line.endswith("[successor_missing]")
 
 
 def test_text__keeps_the_whole_names_in_it_and_is_no_name_itself(site, caplog):

@@ -34,11 +34,14 @@ def test_chunk__does_not_commit_after_its_lease_is_lost(payroll):
 
 @pytest.mark.parametrize("change", ["basis", "version", "steps"])
 def test_period__starts_over_after_a_change(payroll, change):
-    payroll.crash_at(2)
+    # Only a step's name changes, because other code would make the period start over too.
+    steps = {"main": payroll.pay, "more": lambda _: leasehold.DONE}
+    payroll.crash_at(2, steps)
     payroll.earn("ann 10; bo 20; cy 30")
     if change == "basis":
         payroll.kit.change_basis(KIND, RUN)
-    steps = {"main": payroll.pay} | ({"more": lambda _: leasehold.DONE} if change == "steps" else {})
+    if change == "steps":
+        steps["last"] = steps.pop("more")
     assert (payroll.settle(steps, version=int(change == "version")), payroll.paid()) == ("FINISHED", [10, 20, 30])
 
 

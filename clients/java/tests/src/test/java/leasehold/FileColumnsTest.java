@@ -67,6 +67,7 @@ class FileColumnsTest extends FileFixture {
         site.rename("old", "new");
         site.enqueue("old");
         assertEquals("finished", site.work("old"));
+        assertEquals(List.of("old"), site.queued());
         assertContains("[successor_missing]", site.report().get("old"));
     }
 
