@@ -94,12 +94,14 @@ bool period_has(const struct db_result *rows, size_t row, size_t column, const c
 bool periods_has_successor(struct app_db *db, const char *run, bool *ret_has_successor, struct error *error) {
     const char *job = strchr(run, '/'), *period = strchr(job + 1, '/');
     struct buf books_run = BUF_INIT;
-    struct document *books = NULL;
+    struct document *books = NULL, *plan = NULL;
     buf_appendf(&books_run, "%.*s/~books%.*s", (int)(job - run), run, (int)(period - job), job);
-    bool is_ok = books_read_plan(db, buf_text(&books_run), &books, error);
+    bool is_ok = books_read_plan(db, buf_text(&books_run), &books, error) && books_read_plan(db, run, &plan, error);
     const char *last_period = document_text(books, "last");
-    *ret_has_successor = last_period != NULL && strcmp(last_period, period + 1) != 0;
+    *ret_has_successor =
+        is_ok && document_is_true(plan, "statement") && last_period != NULL && strcmp(last_period, period + 1) != 0;
     document_free(books);
+    document_free(plan);
     buf_release(&books_run);
     return is_ok;
 }

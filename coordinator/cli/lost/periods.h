@@ -25,7 +25,7 @@ enum { PERIOD_RUN, PERIOD_VERDICT, PERIOD_IS_SEALED, PERIOD_IS_FINISHED, PERIOD_
 bool periods_compare(struct db *coordinator, const struct period_records *records, const char *kinds, const char *run,
                      struct db_result **ret_rows, struct error *error) MUST_USE;
 bool period_has(const struct db_result *rows, size_t row, size_t column, const char *text);
-/* Finds out whether the job's books have gone on to another period since this one. */
+/* Finds out whether the period has statements, and the job's books have gone on to another period since. */
 bool periods_has_successor(struct app_db *db, const char *run, bool *ret_has_successor, struct error *error) MUST_USE;
 
 /* Keeps the transfers of each lost period from leaving with the backup's amounts, until it has been computed again.

@@ -75,9 +75,12 @@ def test_restore__pays_nobody_again_although_the_bank_has_forgotten_its_keys(mon
     month.ctl("recover", "--plan").check(YES)
 
 
-def test_forgotten_corrections__are_named_and_paid_once_by_the_advice(month):
-    def correct(payee, amount):
-        options = ["--payee", payee, "--amount", amount, "--key", "bonus"]
+@pytest.mark.parametrize("has_books", [True, False], ids=["books", "no-books"])
+def test_forgotten_corrections__are_named_and_paid_once_by_the_advice(month, has_books):
+    """If the backup has no books, June is computed again without a statement, and so can still take a correction."""
+
+    def correct(payee, amount, key="bonus"):
+        options = ["--payee", payee, "--amount", amount, "--key", key]
         month.ctl("books", "correct", f"settlement/{month.job}", *options, *WHO).check(YES)
 
     def compute(period):
@@ -95,6 +98,8 @@ def test_forgotten_corrections__are_named_and_paid_once_by_the_advice(month):
 
     month.earn({"ann": 10, "bo": 20})
     month.payer.work(month.kind, "yes")
+    if has_books:
+        correct("ann", "1", "welcome")
     compute("2026-05")
     pay("2026-05")
     dump = month.app.dump()
@@ -113,12 +118,18 @@ def test_forgotten_corrections__are_named_and_paid_once_by_the_advice(month):
     compute("2026-06")
     compute("2026-07")
     june, july = (line for line in month.ctl("recover", *WHO).check(NO).err.splitlines() if "other amounts" in line)
-    assert "dismiss the doubt" in june and "dismiss" not in july
+    assert ("dismiss the doubt" in june, "dismiss" in july) == (has_books, False)
     assert "it lacks 3 to 'ann'" in doubt_of("2026-06")["cause"]
-    month.follow(doubt_of("2026-06"), "dismiss")
-    pay("2026-06")
-    correct("ann", "3")
-    month.ctl("books", "differences", month.run, "--book", *WHO).check(YES)
+    if has_books:
+        month.follow(doubt_of("2026-06"), "dismiss")
+        pay("2026-06")
+        correct("ann", "3")
+        month.ctl("books", "differences", month.run, "--book", *WHO).check(YES)
+    else:
+        correct("ann", "3")
+        month.follow(doubt_of("2026-06"), "start-over")
+        compute("2026-06")
+        pay("2026-06")
     assert "it lacks 4 to 'bo'" in doubt_of("2026-07")["cause"]
     correct("bo", "4")
     month.follow(doubt_of("2026-07"), "start-over")
@@ -128,7 +139,7 @@ def test_forgotten_corrections__are_named_and_paid_once_by_the_advice(month):
     month.ctl("recover", *WHO).check(YES)
     received = month.bank.received(f"settlement/{month.job}/")
     totals = {payee: sum(sum(paid) for key, paid in received.items() if key.endswith(payee)) for payee in ("ann", "bo")}
-    assert totals == {"ann": 43, "bo": 84}
+    assert totals == {"ann": 44 if has_books else 43, "bo": 84}
 
 
 def test_restore__counts_a_return_of_a_payment_that_the_dump_has(month):

@@ -261,6 +261,9 @@ class _Tables:
     def add_successors(self, connection: sql.Connection, kind: str, pairs: set[tuple[str, str]]) -> None:
         successors.write(connection, kind, pairs)
 
+    def is_installed(self, connection: sql.Connection) -> bool:
+        return is_installed(connection)
+
     def successors(self, connection: sql.Connection, kind: str, keys: list[str]) -> dict[str, list[str]]:
         return successors.read(connection, kind, keys)
 

@@ -60,8 +60,10 @@ class DeleterContext:
         return used
 
     def successors(self, keys: list[str]) -> dict[str, list[str]]:
+        """There are none before the set-up, when a report may run already."""
+        table = outbox.current()
         with self.begin() as connection:
-            return outbox.current().successors(connection, self.kind, keys)
+            return table.successors(connection, self.kind, keys) if table.is_installed(connection) else {}
 
     def sample(self, prefix: str) -> list[str]:
         """Returns some keys that the store should have. It leaves out placeholders, which may be served elsewhere."""

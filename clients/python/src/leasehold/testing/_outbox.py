@@ -96,6 +96,9 @@ class Outboxes:
             for key, successor in pairs:
                 self._successors.setdefault((kind, key), set()).add(successor)
 
+    def is_installed(self, connection: sql.Connection) -> bool:
+        return True
+
     def successors(self, connection: sql.Connection, kind: str, keys: list[str]) -> dict[str, list[str]]:
         with self._coordinator.lock:
             return {key: sorted(self._successors[kind, key]) for key in keys if (kind, key) in self._successors}

@@ -101,8 +101,10 @@ public final class DeleterContext implements StoreCheck.Evidence {
         return database.query(connection -> table.haveBegun(connection, kind, keys));
     }
 
+    /** There are none before the set-up, when a report may run already. */
     Map<String, List<String>> successors(List<String> keys) throws Exception {
-        return database.query(connection -> table.successors(connection, kind, keys));
+        return database.query(
+                connection -> table.isInstalled(connection) ? table.successors(connection, kind, keys) : Map.of());
     }
 
     List<String> upcomingPurges() throws Exception {
