@@ -25,7 +25,8 @@
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-api</artifactId>
-      <version>2.0.20</version>
+      <!-- This is Kafka's own version, because lease-audit also compiles these sources against Kafka's jars. -->
+      <version>1.7.36</version>
     </dependency>
     <dependency>
       <groupId>org.postgresql</groupId>
