@@ -87,9 +87,14 @@ def test_forgotten_corrections__are_named_and_paid_once_by_the_advice(month, has
         month.period = period
         assert month.compute() == "finished"
 
+    def start_over(period):
+        month.follow(doubt_of(period), "start-over")
+        month.period = period
+        month.compute_again()
+
     def pay(period):
         month.period = period
-        assert month.release() == "finished"
+        assert month.release() == "finished", month.ctl("stuck").out
         eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
 
     def doubt_of(period):
@@ -98,10 +103,10 @@ def test_forgotten_corrections__are_named_and_paid_once_by_the_advice(month, has
 
     month.earn({"ann": 10, "bo": 20})
     month.payer.work(month.kind, "yes")
-    if has_books:
-        correct("ann", "1", "welcome")
     compute("2026-05")
     pay("2026-05")
+    if has_books:
+        correct("ann", "1", "welcome")
     dump = month.app.dump()
     for period, payee, amount in (("2026-06", "ann", "3"), ("2026-07", "bo", "4")):
         correct(payee, amount)
@@ -127,15 +132,14 @@ def test_forgotten_corrections__are_named_and_paid_once_by_the_advice(month, has
         month.ctl("books", "differences", month.run, "--book", *WHO).check(YES)
     else:
         correct("ann", "3")
-        month.follow(doubt_of("2026-06"), "start-over")
-        compute("2026-06")
+        start_over("2026-06")
         pay("2026-06")
     assert "it lacks 4 to 'bo'" in doubt_of("2026-07")["cause"]
     correct("bo", "4")
-    month.follow(doubt_of("2026-07"), "start-over")
-    for period in ("2026-07", "2026-08"):
-        compute(period)
-        pay(period)
+    start_over("2026-07")
+    pay("2026-07")
+    compute("2026-08")
+    pay("2026-08")
     month.ctl("recover", *WHO).check(YES)
     received = month.bank.received(f"settlement/{month.job}/")
     totals = {payee: sum(sum(paid) for key, paid in received.items() if key.endswith(payee)) for payee in ("ann", "bo")}
