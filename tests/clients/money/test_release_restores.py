@@ -89,8 +89,10 @@ def test_forgotten_corrections__are_named_and_paid_once_by_the_advice(month, has
 
     def start_over(period):
         month.follow(doubt_of(period), "start-over")
-        month.period = period
-        month.compute_again()
+        compute(period)
+        for doubt in month.problems("doubted", period):
+            assert month.is_blind and doubt["code"] == "blind_start_over"
+            month.follow(doubt, "dismiss")
 
     def pay(period):
         month.period = period
