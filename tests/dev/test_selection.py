@@ -1,6 +1,7 @@
 """The markers select what they say, and all test files can share a process."""
 
 import collections
+import os
 import shutil
 import subprocess
 import sys
@@ -33,7 +34,8 @@ def test_step(step):
 def run_pytest(folder, *words):
     shutil.copy(ROOT / "pytest.ini", folder)
     command = [sys.executable, "-B", "-m", "pytest", "-q", "-p", "selection", ".", *words]
-    environment = {"PYTHONPATH": ROOT / "tests/support"}
+    environment = {"PYTHONPATH": f"{ROOT}/tests/support:{ROOT}/tools/local"}
+    environment |= {name: os.environ[name] for name in ("PATH", "LEASE_TEST_BIN")}
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=120)
 
 
@@ -81,3 +83,12 @@ def test_lone_surrogate__reaches_the_report_of_a_worker(tmp_path):
     (tmp_path / "test_a.py").write_text("import logging\ndef test_it(): logging.error(chr(0xD800)); assert False\n")
     done = run_pytest(tmp_path, "-n", "1")
     assert done.returncode == 1 and r"\ud800" in done.stdout, done.stdout
+
+
+@pytest.mark.parametrize("workers", ["0", "2"])
+def test_failed_preparation__ends_the_run_with_its_message(tmp_path, workers):
+    (tmp_path / "test_a.py").write_text('import pytest\n@pytest.mark.needs("tea")\ndef test_it(): pass\n')
+    done = run_pytest(tmp_path, "-p", "preparations", "-n", workers)
+    said = done.stdout + done.stderr
+    assert done.returncode == pytest.ExitCode.INTERRUPTED and "there is nothing to prepare for tea" in said, said
+    assert "INTERNALERROR" not in said and "passed" not in said

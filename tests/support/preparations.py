@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+import sys
 
 import pytest
 
@@ -27,5 +28,11 @@ def pytest_collection_finish(session):
     if session.config.option.collectonly or os.environ.get("PYTEST_XDIST_WORKER", "gw0") != "gw0":
         return
     needs = {word for item in session.items for marker in item.iter_markers("needs") for word in marker.args}
-    if needs:
+    if not needs:
+        return
+    try:
         run([DEV, "prepare", *sorted(needs)], limit=LIMIT_S)
+    except RuntimeError as error:
+        # pytest-xdist does not pass on the text of a worker's exception.
+        print(error, file=sys.stderr)
+        pytest.exit("the tests cannot run without what they need; see above")
