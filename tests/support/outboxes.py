@@ -14,6 +14,8 @@ from processes import Child
 from waiting import eventually
 
 SERVERS = ["postgresql", "mariadb", "mysql"]
+# Each opener loads the system's certificates, which costs more than a request.
+OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 class Session:
@@ -131,9 +133,8 @@ class Forwarder(Child):
         return eventually(lambda: re.findall(r"port=(\d+)", self.log_tail(10000)))[-1]
 
     def get(self, path):
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         try:
-            with opener.open(f"http://127.0.0.1:{self.port()}{path}", timeout=20) as reply:
+            with OPENER.open(f"http://127.0.0.1:{self.port()}{path}", timeout=20) as reply:
                 return reply.status, reply.read().decode()
         except urllib.error.HTTPError as error:
             return error.code, error.read().decode()

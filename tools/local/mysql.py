@@ -122,6 +122,8 @@ class MysqlServer:
 
     def connect(self, database: str | None = None, **options: Any) -> Any:
         defaults = {"user": self.user, "password": self.password, "autocommit": True, "charset": "utf8mb4"}
+        # With TLS, PyMySQL loads the system's certificates for each connection, which costs more than most queries.
+        defaults["ssl_disabled"] = True
         return pymysql.connect(host="127.0.0.1", port=self.port, database=database, **(defaults | options))
 
     def query(self, sql: str, parameters: Sequence[object] | None = None) -> Rows:
