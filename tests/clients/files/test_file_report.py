@@ -325,6 +325,7 @@ def test_columns_of_numbers_or_of_another_charset__stop_no_worker_that_can_read_
             kept_by(site, "blob", korean, "사진.png")
 
 
+@pytest.mark.default_for("postgresql")
 @pytest.mark.parametrize("server", SERVERS)
 def test_report__needs_no_outbox_and_passes_an_unreadable_folder(request, tmp_path, monkeypatch, server):
     def scandir(path):  # root could read any folder
