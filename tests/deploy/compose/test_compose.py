@@ -6,6 +6,7 @@ what stands in for what.
 """
 import json
 import os
+import secrets
 import sys
 import tempfile
 import time
@@ -202,13 +203,19 @@ def test_down_leaves_nothing(stack):
     assert stack.engine.docker("volume", "ls", "--quiet") == ""
 
 
-def test_a_deployment_made_with_the_released_file_keeps_its_secrets_and_grants(stack, project):
+def test_a_deployment_made_with_the_released_file_keeps_its_secrets_and_grants(stack, project, tmp_path):
+    stack.down()
     folder = f"{project}/deploy/secrets"
     run(["rm", "-r", folder])
     run([release.source() / "deploy/make-secrets", folder])
     before = run(["sh", "-c", "sha256sum *"], cwd=folder)
     stack.engine.docker("tag", *(images.names_in(f"{tree}/docker-compose.yml")["kafka"] for tree in (project, release.source())))
-    stack.compose("--file", release.source() / "docker-compose.yml", "--project-directory", project, "up", "--detach", "--no-build", limit=600)
+    # The present image stands in for the released one, and needs a token for the console that the released file enables.
+    token = {"environment": {"LEASE_CONSOLE_TOKEN": secrets.token_hex(24)}}
+    override = tmp_path / "token.json"
+    override.write_text(json.dumps({"services": dict.fromkeys(COORDINATORS, token)}))
+    files = ("--file", release.source() / "docker-compose.yml", "--file", override)
+    stack.compose(*files, "--project-directory", project, "up", "--detach", "--no-build", limit=600)
     stack.wait_healthy(*COORDINATORS, limit=UP_LIMIT)
     code, grant = stack.run_in("coordinator-1", "sh", "-ec", "leasectl send settlement.start kept holder=a ttl_ms=3000000 --wait=60"
                                " --grant-to=/tmp/grant >&2; cat /tmp/grant")
