@@ -78,7 +78,7 @@ def test_one_history(check):
 
 
 @pytest.mark.default_for(
-    "restored", "adopted", "older-backup", "repeated-and-adopted", "both-restored", "jumped", "redo-forgotten"
+    "restored", "older-backup", "repeated-and-adopted", "both-restored", "jumped", "redo-forgotten"
 )
 @pytest.mark.parametrize(("name", "stack", "more_payees"), SAMPLES, ids=[name for name, *_ in SAMPLES])
 def test_sample(check, seeded, name, stack, more_payees):
