@@ -12,7 +12,7 @@ from leasehold._reason import Reason
 from rule_tables import rows
 
 JULY = "2026-07"
-REDOS, CARRIED, MARKS = rows("redos", 4), rows("redos", 5), rows("redos", 2)
+REDOS, CARRIED, KEPT_BACK, MARKS = rows("redos", 4), rows("redos", 5), rows("redos", 3), rows("redos", 2)
 
 
 def send_by_name(transfer):
@@ -67,18 +67,19 @@ def test_redo(payroll, row):
     assert sum(transfer.amount for transfer in payroll.bank) == preview.totals.get("KRW", 0)
 
 
+def seal_with_use(payroll, earnings, period, use):
+    """The kit's jobs do not see their tables, so the row's fact takes the place of what the job has stored."""
+    payroll.seal(earnings, period=period)
+    plan = json.dumps(payroll.record(f"pay/{period}")[1] | {"output_use": use})
+    update = "UPDATE leasehold_test_job SET last_position = %s WHERE part = '' AND run = %s"
+    payroll.query(update, plan, payroll.stored(f"{KIND}/pay/{period}"))
+
+
 @pytest.mark.parametrize("row", CARRIED, ids=" | ".join)
 def test_carried_amount(payroll, row):
-    def seal(earnings, period):
-        """The kit's jobs do not see their tables, so the row's fact takes the place of what the job has stored."""
-        payroll.seal(earnings, period=period)
-        plan = json.dumps(payroll.record(f"pay/{period}")[1] | {"output_use": use})
-        update = "UPDATE leasehold_test_job SET last_position = %s WHERE part = '' AND run = %s"
-        payroll.query(update, plan, payroll.stored(f"{KIND}/pay/{period}"))
-
     use, june, july, before, doubt = row
     for period, earnings in ((JUNE, june), (JULY, july)):
-        seal(earnings, period)
+        seal_with_use(payroll, earnings, period, use)
         payroll.client.release("send", period, after="pay", to="transfers", approved=lambda _: "paid" in before)
     payroll.send(send_by_name)
     payroll.start_over()
@@ -88,6 +89,20 @@ def test_carried_amount(payroll, row):
     payroll.seal("ann 120")
     release_despite(payroll, doubt)
     assert payroll.send() == "ann=120"
+
+
+@pytest.mark.parametrize("row", KEPT_BACK, ids=" | ".join)
+def test_paid_amount_that_may_be_carried(payroll, row):
+    use, redo, doubt = row
+    payroll.seal("ann 70; refused 9")
+    payroll.release()
+    payroll.send(send_by_name)
+    payroll.start_over()
+    seal_with_use(payroll, redo, JUNE, use)
+    if doubt != "-":
+        assert payroll.release() == "NOT_READY"
+        payroll.kit.dismiss_doubts(KIND, f"pay/{JUNE}")
+    assert payroll.release() == "FINISHED"
 
 
 def test_payment_whose_amount_a_restore_has_lost__counts_as_released(payroll):

@@ -46,12 +46,14 @@ def shop_on(request, postgres, kafka, build, folder):
 def check(shop_on, folder, seeded):
     def check(steps, stack, sellers, search=BooksSearch):
         with shop_on(stack) as shop:
-            failures = search(shop, steps, seeded, sellers).run()
+            searched = search(shop, steps, seeded, sellers)
+            failures = searched.run()
         (folder / "failures.txt").write_text("\n".join(failures))
         shortest = {line.partition(":")[0]: line for line in sorted(failures, key=len, reverse=True)}
         if failures:
             summary = f"{len(failures)} failures in: {' '.join(steps)}"
             pytest.fail("\n".join([summary, *shortest.values()]), pytrace=False)
+        return searched
 
     return check
 
@@ -67,6 +69,13 @@ def test_sample(check, name, job, stack):
 @pytest.mark.parametrize("name", KNOWN)
 def test_known_order(check, name, stack):
     check(KNOWN[name].split(), stack, sellers=60)
+
+
+@pytest.mark.parametrize("stack", STACKS[:2], ids=["django-shop", "spring-shop"])
+def test_redo_below_the_minimum__carries_no_paid_amount_unasked(check, stack):
+    """There are so many sellers that the new rates bring some of the paid ones below the minimum."""
+    searched = check("month pay rates redo:0 month pay".split(), stack, sellers=200, search=EarningsSearch)
+    assert searched.is_operator_warned
 
 
 @pytest.mark.parametrize("number", range(len(STACKS)))

@@ -49,6 +49,7 @@ APPROVAL_SKIPPED = Message("approval_skipped", "{0} is approved, but nobody is p
 RELEASE_IN_DOUBT = Message("release_in_doubt", "{0} has doubts: redo it if its amounts are wrong, or else confirm them with leasectl dismiss --doubts")
 REDO_OVERPAYS = Message("redo_overpays", "its redo would send {0}, although it has paid too much already: {1}. If that is the same money, it leaves twice")
 REDO_PAYS_CARRIED = Message("redo_pays_carried", "its redo would send {0}, and {1} may have built on its earlier output. If that period has carried the amount forward, it leaves twice")
+REDO_CARRIES_PAID = Message("redo_pays_carried", "it has paid {0}, and its redo pays them nothing. If the job now carries their earnings forward, a later period pays those again")
 REDO_PAYS_CORRECTED = Message("redo_pays_corrected", "it was redone after an operator had answered a change of it with a correction. The redo includes that change, so it counts twice until the correction is reversed")
 PAID_BEFORE = Message("paid_before", "{0} of its {1} payments equal those of {2}. If the job was renamed, close this period of its release with leasectl close --paid-elsewhere")
 RESTORE_DIFFERS = Message("restore_differs", "it has other amounts than before the restore: it now pays {0}, and {1}")

@@ -48,7 +48,8 @@ def _compare_payments(driver: Any, run: str, plan: Plan) -> list[Reason]:
     rows = sealed.read_payable()
     if any(fault_of_payment(key, amount) for key, amount in rows):
         return []  # The release refuses such a list.
-    balances = released.read_balances(plan, {key: Decimal(amount) for key, amount in rows})
+    amounts = {key: Decimal(amount) for key, amount in rows}
+    balances = released.read_balances(plan, amounts)
     preview = preview_of(balances)
     overpayment = _find_moved(balances, preview) or _find_excess(preview)
     if watching:
@@ -56,6 +57,8 @@ def _compare_payments(driver: Any, run: str, plan: Plan) -> list[Reason]:
         carried = messages.REDO_PAYS_CARRIED.reason(describe_largest(gaining), watching) if gaining else None
     else:
         carried = _find_carried(driver, run, later, preview)
+    if not carried and plan.output_use == "watched":
+        carried = _find_kept_back(amounts, preview)
     return [doubt for doubt in (overpayment, carried) if doubt]
 
 
@@ -101,6 +104,12 @@ def _find_carried(driver: Any, run: str, later: list[built_on.LaterPeriod], prev
         if carried := [new[key] for key in candidates if amounts.get(key, ZERO) > 0]:
             return messages.REDO_PAYS_CARRIED.reason(describe_largest(carried), period.run)
     return None
+
+
+def _find_kept_back(amounts: dict[str, Decimal], preview: ReleasePreview) -> Reason | None:
+    """A paid payee is now sealed with 0, which is how a job leaves an amount to its next period."""
+    paid = [payment for payment in preview.overpaid if amounts.get(names.split(payment.reference)[1]) == 0]
+    return messages.REDO_CARRIES_PAID.reason(describe_largest(paid)) if paid else None
 
 
 def _in_currency(payments: Sequence[Payment], currency: str) -> list[Payment]:

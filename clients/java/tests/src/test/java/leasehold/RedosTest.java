@@ -79,6 +79,27 @@ class RedosTest {
     }
 
     @TestFactory
+    Stream<DynamicTest> paidAmountsThatMayBeCarried() {
+        return each("redos", 3, row -> {
+            try (var payroll = new Payroll()) {
+                payroll.seal("ann 70; refused 9", "amount");
+                payroll.release();
+                payroll.send(byName());
+                payroll.startOver();
+                payroll.seal(row.get(1), "amount");
+                payroll.query("UPDATE leasehold_job SET last_position = REGEXP_REPLACE(last_position, ?, ?) "
+                        + "WHERE part = '' AND run = ?", "output_use...[a-z]+", "output_use\":\"" + row.get(0),
+                        KIND + "/pay/" + JUNE);
+                if (!row.get(2).equals("-")) {
+                    assertEquals("NOT_READY", payroll.release());
+                    payroll.kit.dismissDoubts(KIND, "pay/" + JUNE);
+                }
+                assertEquals("FINISHED", payroll.release());
+            }
+        });
+    }
+
+    @TestFactory
     Stream<DynamicTest> paidMarks() {
         return each("redos", 2, row -> {
             try (var payroll = new Payroll()) {

@@ -72,6 +72,9 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
         } else {
             carried = findCarried(released, later, preview);
         }
+        if (carried == null && plan.outputUse() == Plan.OutputUse.WATCHED) {
+            carried = findKeptBack(ReleasedTables.amountsByKey(list), preview);
+        }
         return Stream.of(overpayment, carried).filter(Objects::nonNull).toList();
     }
 
@@ -130,10 +133,19 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
         return null;
     }
 
-    /** Selects the payments for whose payees the period has released an amount with that sign. */
+    /** Finds a paid payee who is now sealed with 0, which is how a job leaves an amount to its next period. */
+    private static Reason findKeptBack(Map<String, BigDecimal> amounts, ReleasePreview preview) {
+        List<Payment> paid = withSign(amounts, 0, preview.overpaid());
+        return paid.isEmpty() ? null : Messages.REDO_CARRIES_PAID.reason(describe(paid));
+    }
+
     private static List<Payment> releasedWithSign(ReleasedPeriod period, int sign, List<Payment> payments)
             throws SQLException {
-        Map<String, BigDecimal> amounts = payments.isEmpty() ? Map.of() : period.readAmounts();
+        return payments.isEmpty() ? payments : withSign(period.readAmounts(), sign, payments);
+    }
+
+    /** Selects the payments whose payees have an amount with that sign. */
+    private static List<Payment> withSign(Map<String, BigDecimal> amounts, int sign, List<Payment> payments) {
         return payments.stream().filter(payment -> {
             BigDecimal amount = amounts.get(TransferNames.Name.parse(payment.reference()).key());
             return amount != null && amount.signum() == sign;
