@@ -95,10 +95,18 @@ def test_carried_amount(payroll, row):
 def test_paid_amount_that_may_be_carried(payroll, row):
     use, redo, doubt = row
     payroll.seal("ann 70; refused 9")
-    payroll.release()
-    payroll.send(send_by_name)
+    if "by-hand" in use:
+        payroll.release(approved=lambda _: False)
+        payroll.query(
+            "INSERT INTO leasehold_test_transfer (run, payee, state, amount, fence, key_number, sends, failures) "
+            "VALUES (%s, 'ann', 'confirmed', '70', 0, 0, 0, 0)",
+            payroll.stored(f"{KIND}/pay/{JUNE}"),
+        )
+    else:
+        payroll.release()
+        payroll.send(send_by_name)
     payroll.start_over()
-    seal_with_use(payroll, redo, JUNE, use)
+    seal_with_use(payroll, redo, JUNE, use.split()[0])
     if doubt != "-":
         assert payroll.release() == "NOT_READY"
         payroll.kit.dismiss_doubts(KIND, f"pay/{JUNE}")

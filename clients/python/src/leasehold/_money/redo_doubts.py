@@ -42,8 +42,11 @@ def _compare_payments(driver: Any, run: str, plan: Plan) -> list[Reason]:
         return []
     later = built_on.read_later_periods(driver, run, plan)
     watching = next((period.run for period in later if period.has_watched), None)
-    if released_seal is None:  # Without a release, nothing says what the earlier result has paid or carried.
-        return [messages.REDO_PAYS_CARRIED.reason("its new amounts", watching)] if watching else []
+    if released_seal is None and watching:  # Without a release, nothing says what the earlier result has carried.
+        return [messages.REDO_PAYS_CARRIED.reason("its new amounts", watching)]
+    may_carry = plan.output_use == "watched"
+    if released_seal is None and not (may_carry and released.has_records()):
+        return []
     sealed = SealedRows(driver, run, plan)
     rows = sealed.read_payable()
     if any(fault_of_payment(key, amount) for key, amount in rows):
@@ -51,15 +54,16 @@ def _compare_payments(driver: Any, run: str, plan: Plan) -> list[Reason]:
     amounts = {key: Decimal(amount) for key, amount in rows}
     balances = released.read_balances(plan, amounts)
     preview = preview_of(balances)
+    kept_back = _find_kept_back(amounts, preview) if may_carry else None
+    if released_seal is None:  # The records are those of payments by hand.
+        return [kept_back] if kept_back else []
     overpayment = _find_moved(balances, preview) or _find_excess(preview)
     if watching:
         gaining = _find_gaining(balances, preview)
         carried = messages.REDO_PAYS_CARRIED.reason(describe_largest(gaining), watching) if gaining else None
     else:
         carried = _find_carried(driver, run, later, preview)
-    if not carried and plan.output_use == "watched":
-        carried = _find_kept_back(amounts, preview)
-    return [doubt for doubt in (overpayment, carried) if doubt]
+    return [doubt for doubt in (overpayment, carried or kept_back) if doubt]
 
 
 def _find_moved(balances: list[TransferBalance], preview: ReleasePreview) -> Reason | None:

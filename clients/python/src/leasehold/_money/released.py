@@ -34,6 +34,9 @@ class ReleasedPeriod:
             log.warning(messages.TRANSFERS_UNREADABLE(self._run))
         return None
 
+    def has_records(self) -> bool:
+        return self.can_read() and bool(self._select("payee", "transfer"))
+
     def read_amounts(self) -> dict[str, Decimal]:
         """Returns the amounts of the latest release."""
         return {key: Decimal(amount) for key, amount in self._select("payee, amount", "due")}

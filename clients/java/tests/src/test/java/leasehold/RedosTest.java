@@ -83,13 +83,20 @@ class RedosTest {
         return each("redos", 3, row -> {
             try (var payroll = new Payroll()) {
                 payroll.seal("ann 70; refused 9", "amount");
-                payroll.release();
-                payroll.send(byName());
+                if (row.get(0).contains("by-hand")) {
+                    payroll.release(result -> false);
+                    payroll.query("INSERT INTO leasehold_transfer (run, payee, state, amount, fence, key_number, "
+                            + "sends, failures) VALUES (?, 'ann', 'confirmed', '70', 0, 0, 0, 0)",
+                            KIND + "/pay/" + JUNE);
+                } else {
+                    payroll.release();
+                    payroll.send(byName());
+                }
                 payroll.startOver();
                 payroll.seal(row.get(1), "amount");
                 payroll.query("UPDATE leasehold_job SET last_position = REGEXP_REPLACE(last_position, ?, ?) "
-                        + "WHERE part = '' AND run = ?", "output_use...[a-z]+", "output_use\":\"" + row.get(0),
-                        KIND + "/pay/" + JUNE);
+                        + "WHERE part = '' AND run = ?", "output_use...[a-z]+",
+                        "output_use\":\"" + row.get(0).split(" ")[0], KIND + "/pay/" + JUNE);
                 if (!row.get(2).equals("-")) {
                     assertEquals("NOT_READY", payroll.release());
                     payroll.kit.dismissDoubts(KIND, "pay/" + JUNE);

@@ -52,9 +52,13 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
         List<BuiltOn.LaterPeriod> later = new BuiltOn(connection, period).readLaterPeriods(plan);
         String watching = later.stream().filter(BuiltOn.LaterPeriod::hasWatched)
                 .map(other -> other.store().run()).findFirst().orElse(null);
-        if (releasedSeal == null) { // Without a release, nothing says what the earlier result has paid or carried.
-            return watching == null ? List.of()
-                    : List.of(Messages.REDO_PAYS_CARRIED.reason("its new amounts", watching));
+        // Without a release, nothing says what the earlier result has carried.
+        if (releasedSeal == null && watching != null) {
+            return List.of(Messages.REDO_PAYS_CARRIED.reason("its new amounts", watching));
+        }
+        boolean mayCarry = plan.outputUse() == Plan.OutputUse.WATCHED;
+        if (releasedSeal == null && !(mayCarry && released.hasRecords())) {
+            return List.of();
         }
         SealedRows sealed = plan.sealedRows(connection, period);
         List<Due> list = Due.readAll(connection, sealed.amounts());
@@ -63,6 +67,10 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
         }
         List<TransferBalance> balances = released.readBalances(plan, list);
         ReleasePreview preview = TransferBalance.previewOf(balances);
+        Reason keptBack = mayCarry ? findKeptBack(ReleasedTables.amountsByKey(list), preview) : null;
+        if (releasedSeal == null) { // The records are those of payments by hand.
+            return Stream.ofNullable(keptBack).toList();
+        }
         Reason moved = findMoved(balances, preview);
         Reason overpayment = moved != null ? moved : findExcess(preview);
         Reason carried;
@@ -72,10 +80,7 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
         } else {
             carried = findCarried(released, later, preview);
         }
-        if (carried == null && plan.outputUse() == Plan.OutputUse.WATCHED) {
-            carried = findKeptBack(ReleasedTables.amountsByKey(list), preview);
-        }
-        return Stream.of(overpayment, carried).filter(Objects::nonNull).toList();
+        return Stream.of(overpayment, carried != null ? carried : keptBack).filter(Objects::nonNull).toList();
     }
 
     /** Returns the unpaid payments that are higher than in the latest release. */

@@ -33,6 +33,10 @@ record ReleasedPeriod(Connection connection, JobStore store, ReleasedTables tabl
         return null;
     }
 
+    boolean hasRecords() throws SQLException {
+        return tables.canRead(connection) && !tables.readRecords(connection, store.run()).isEmpty();
+    }
+
     Map<String, BigDecimal> readAmounts() throws SQLException {
         return tables.readAmounts(connection, store.run());
     }

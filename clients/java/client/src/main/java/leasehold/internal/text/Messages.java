@@ -53,7 +53,7 @@ public interface Messages {
     Message RELEASE_IN_DOUBT = new Message("release_in_doubt", "{0} has doubts: redo it if its amounts are wrong, or else confirm them with leasectl dismiss --doubts");
     Message REDO_OVERPAYS = new Message("redo_overpays", "its redo would send {0}, although it has paid too much already: {1}. If that is the same money, it leaves twice");
     Message REDO_PAYS_CARRIED = new Message("redo_pays_carried", "its redo would send {0}, and {1} may have built on its earlier output. If that period has carried the amount forward, it leaves twice");
-    Message REDO_CARRIES_PAID = new Message("redo_pays_carried", "it has paid {0}, and its redo pays them nothing. If the job now carries their earnings forward, a later period pays those again");
+    Message REDO_CARRIES_PAID = new Message("redo_pays_carried", "it has paid {0}, although its list now has 0 for them. If the job carries their earnings forward, a later period pays those again");
     Message REDO_PAYS_CORRECTED = new Message("redo_pays_corrected", "it was redone after an operator had answered a change of it with a correction. The redo includes that change, so it counts twice until the correction is reversed");
     Message PAID_BEFORE = new Message("paid_before", "{0} of its {1} payments equal those of {2}. If the job was renamed, close this period of its release with leasectl close --paid-elsewhere");
     Message RESTORE_DIFFERS = new Message("restore_differs", "it has other amounts than before the restore: it now pays {0}, and {1}");
