@@ -106,6 +106,13 @@ def test_decisions__reach_a_new_installation_through_the_application(lane):
     assert load(lane, copy) == 0
 
 
+def test_end_of_a_stop__gets_an_undecided_transfer_listed_again_in_a_new_installation(lane):
+    told = {"kind": KIND, "name": NAME, "decision": "open", "at": 1, "payload": PAYLOAD}
+    assert load(lane, [told | {"transfer": {"state": "undecided", "amount": "70", "payment": 1}}]) == 1
+    assert lane.query("SELECT state FROM lease.lease") == [("ready",)]
+    assert lane.query("SELECT is_stopped, retried_after FROM lease.transfer_payment") == [(False, None)]
+
+
 def test_verdict_on_an_adopted_transfer__is_found_after_a_restore(lane):
     live(lane, "request cancel")
     copy = [one | {"payload": PAYLOAD, "transfer": {"payment": 1}} for one in decisions(lane)]

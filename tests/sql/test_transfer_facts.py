@@ -132,6 +132,14 @@ def test_verdict_that_the_bank_has_not_paid__asks_for_no_payment(lane, stop):
     assert {"retried_after", "stopped"} & attempt(lane, "release")["transfer"].keys() == {"retried_after"}
 
 
+@pytest.mark.parametrize("state", ["undecided", "disputed"])
+def test_retry_before_a_verdict__ends_the_stop_but_asks_for_no_payment(lane, state):
+    forward(lane)
+    attempt(lane, "fail", {"state": state, "amount": "70", "payment": 2}, code="undecided")
+    assert [operate(lane, "dismiss"), operate(lane, "retry")] == ["dismissed", "retried"]
+    assert not {"retried_after", "stopped"} & attempt(lane, "release")["transfer"].keys()
+
+
 def test_restore__leaves_listed_what_an_earlier_installation_may_have_paid(lane):
     def is_dismissed_by_a_restore():
         return lane.value("SELECT is_listed FROM lease.transfer_amounts(%s, %s)", [KIND, json.dumps([NAME])])

@@ -53,7 +53,8 @@ BEGIN
   IF c.transfer IS NULL AND c.verdict IS NULL THEN
     IF (l.health).code IS DISTINCT FROM 'undecided' OR l.dismissed_at IS NOT NULL THEN
       t.is_stopped := false;
-      t.retried_after := lease.last_fence();
+      -- A verdict may come before the next attempt, and only a retry that follows it asks for a payment.
+      t.retried_after := CASE WHEN t.state NOT IN ('undecided', 'disputed') THEN lease.last_fence() END;
     END IF;
     RETURN t;
   END IF;

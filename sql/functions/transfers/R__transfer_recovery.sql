@@ -136,7 +136,8 @@ BEGIN
   IF l.state <> 'absent' THEN
     UPDATE lease.lease x SET payload = l.payload WHERE x.lease = p_lease AND x.kind = p_kind;
     UPDATE lease.recovered r SET generation = NULL, lacks_payload = false WHERE r.lease = p_lease AND r.kind = p_kind;
-  ELSIF is_retry_open AND NOT is_sent THEN
+  -- The end of a stop needs an attempt too, which lists the transfer again.
+  ELSIF is_retry_open AND NOT is_sent OR p_decision = 'open' AND t.state IN ('undecided', 'disputed', 'refused', 'returned') THEN
     t.is_reopened := true;
     PERFORM lease.restate_transfer(lease.in_state(l, 'ready', p_at), p_at);
   ELSIF NOT is_sent AND (t.is_stopped OR p_decision IS NULL) THEN

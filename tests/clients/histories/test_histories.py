@@ -38,6 +38,8 @@ SAMPLES = [
     ("cancelled-and-dismissed", "python on postgresql", 0),
     ("closed", "python on mariadb", 0),
     ("closed-when-sealed", "python on postgresql", 0),
+    ("unbooked-and-adopted", "python on mariadb", 0),
+    ("retried-before-a-verdict", "python on postgresql", 0),
     ("rechecked", "java on postgresql", 0),
 ]
 
@@ -78,7 +80,13 @@ def test_one_history(check):
 
 
 @pytest.mark.default_for(
-    "restored", "older-backup", "repeated-and-adopted", "both-restored", "jumped", "redo-forgotten"
+    "restored",
+    "older-backup",
+    "repeated-and-adopted",
+    "both-restored",
+    "jumped",
+    "redo-forgotten",
+    "unbooked-and-adopted",
 )
 @pytest.mark.parametrize(("name", "stack", "more_payees"), SAMPLES, ids=[name for name, *_ in SAMPLES])
 def test_sample(check, seeded, name, stack, more_payees):
