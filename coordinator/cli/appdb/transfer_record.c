@@ -470,6 +470,37 @@ bool transfer_record_keep_stops(struct app_db *db, struct error *error) {
     return is_ok || strcmp(error->code, "42P01") == 0; /* The application sends no transfers, or has had no return. */
 }
 
+bool transfer_record_doubt_undated(struct app_db *db, struct error *error) {
+    const char *sends = TRANSFER_SENDS_MAX;
+    return query_record(db, "appdb/transfer_doubt_undated", &sends, 1, NULL, error) ||
+           strcmp(error->code, "42P01") == 0; /* The application sends no transfers. */
+}
+
+static void keep_next_payment(void *context, const struct app_row *row) {
+    struct transfer_record *record = context;
+    buf_reset(&record->payment);
+    buf_append_text(&record->payment, row->values[0]);
+    buf_reset(&record->state);
+    buf_append_text(&record->state, row->values[1]);
+    buf_reset(&record->verdict);
+    if (strpbrk(buf_text(&record->due), "123456789") != NULL) {
+        buf_reset(&record->amount);
+        buf_append_text(&record->amount, buf_text(&record->due));
+    }
+}
+
+bool transfer_record_skip_unbooked_return(struct app_db *db, const char *reference, struct transfer_record *record,
+                                          struct error *error) {
+    struct buf run = BUF_INIT;
+    const char *payee = NULL;
+    bool is_ok = split(reference, &run, &payee, error);
+    const char *const values[] = {buf_text(&run), payee, LOG_N(transfer_record_get_payment(record))};
+    is_ok = is_ok && app_job_query(db, cli_query("appdb/transfer_unbooked_return"), values, 3,
+                                   &(struct app_reader){keep_next_payment, record}, error);
+    buf_release(&run);
+    return is_ok || strcmp(error->code, "42P01") == 0; /* The application has had no return. */
+}
+
 bool transfer_record_doubt_unexported(struct app_db *db, bool *ret_has_any, struct error *error) {
     bool is_ok = app_job_query(db, cli_query("appdb/transfer_unexported"), NULL, 0,
                                &(struct app_reader){app_db_note_row, ret_has_any}, error) &&

@@ -112,6 +112,12 @@ bool transfer_record_doubt_all(struct app_db *db, int64_t since_us, struct error
 /* For a database without a copy of the operators' decisions: leaves to an operator each transfer that may be stopped.
  */
 bool transfer_record_keep_stops(struct app_db *db, struct error *error) MUST_USE;
+/* Leaves to an operator each transfer that may be paid, if only the lost installation knew since when. */
+bool transfer_record_doubt_undated(struct app_db *db, struct error *error) MUST_USE;
+/* Moves `record` on to the unpaid payment that the lost installation knew, if a restore has undone the booking of the
+ * return before it. It writes nothing. */
+bool transfer_record_skip_unbooked_return(struct app_db *db, const char *reference, struct transfer_record *record,
+                                          struct error *error) MUST_USE;
 /* Puts the transfers that wait for a batch file into the file `restored`, because a lost export may have listed them.
  */
 bool transfer_record_doubt_unexported(struct app_db *db, bool *ret_has_any, struct error *error) MUST_USE;

@@ -65,7 +65,7 @@ static bool take_decisions(struct adopt *adopt) {
                  "no forwarder has copied the operators' decisions into this database. Repeat any pause, and "
                  "close or cancel again each period that must not be paid");
     bool must_keep_stops = !has_decisions && adoption_is_needed(&adopt->seen);
-    return handover_pause(&handover, &adopt->error) &&
+    return handover_pause(&handover, &adopt->error) && transfer_record_doubt_undated(adopt->db, &adopt->error) &&
            (!must_keep_stops || transfer_record_keep_stops(adopt->db, &adopt->error)) &&
            handover_run(&handover, &adopt->error);
 }

@@ -128,8 +128,12 @@ static bool is_close(const json_t *row) {
 static bool describe_transfer(struct app_db *db, json_t *row, bool *ret_is_wanted, struct error *error) {
     struct transfer_record record = {0};
     struct buf payload = BUF_INIT, report = BUF_INIT;
-    bool is_ok = transfer_record_read(db, text_of(row, "name"), &record, error);
-    *ret_is_wanted = json_object_get(row, "decision") != NULL || strpbrk(buf_text(&record.due), "123456789") != NULL;
+    const char *name = text_of(row, "name"), *decision = text_of(row, "decision");
+    bool is_ok = transfer_record_read(db, name, &record, error);
+    /* The coordinator must know what was dismissed, or it would list the return as a new one. */
+    if (is_ok && decision != NULL && strcmp(decision, "stopped") == 0)
+        is_ok = transfer_record_skip_unbooked_return(db, name, &record, error);
+    *ret_is_wanted = decision != NULL || strpbrk(buf_text(&record.due), "123456789") != NULL;
     transfer_record_append_payload(&record, &payload);
     transfer_record_append_report(&record, &report);
     json_object_set_new(row, "payload", json_loads(buf_text(&payload), 0, NULL));
