@@ -476,6 +476,13 @@ def test_removal__waits_for_held_transfers_until_they_are_cancelled(old, bank):
     def removal(*words):
         return old.ctl("apply", old.file, "--print-removal", *words)
 
+    def postpone_holds():
+        """The rows are due after four seconds, and the script rightly refuses while one is being forwarded."""
+        postpone = f"UPDATE {old.app.table} SET due_at = '3000-01-01' WHERE kind = 'transfers' AND serial IS NULL"
+        for name in old.app.keys("payload LIKE '%held%'"):
+            old.app.query(f"{postpone} AND name = %s", name)
+        return len(old.app.keys()) == len(old.app.keys("due_at = '3000-01-01'")) == 2
+
     job = f"royalties-{secrets.token_hex(3)}"
     period = f"transfers/settlement/{job}/2026-06"
     old.app.query("INSERT INTO on_hold VALUES ('ann'), ('bo')")
@@ -485,7 +492,7 @@ def test_removal__waits_for_held_transfers_until_they_are_cancelled(old, bank):
     payer.work("transfers", "no")
     assert payer.compute(job, "2026-06", {"seal": ["payee", "amount"]}) == "finished"
     assert payer.release("send", "2026-06", job, "transfers", "*") == "finished"
-    eventually(lambda: len(old.app.keys()) == len(old.app.keys("payload LIKE '%held%'")) == 2, 60)
+    eventually(postpone_holds, 60)
     assert f"a transfer is unpaid: {period}/ann (held), and 1 more" in removal().check(NO).err
     old.ctl("cancel", f"{period}/ann", *WHO).check(YES)
     assert f"a transfer is unpaid: {period}/bo (held)\n" in removal().check(NO).err
