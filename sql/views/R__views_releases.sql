@@ -155,6 +155,7 @@ COMMENT ON VIEW lease.open_releases IS 'The released periods that have transfers
 
 -- Once all transfers of a release have arrived, those that have no unfinished item are sent, because only finished items are
 -- purged. Until then, a transfer without an item is still in the outbox, or was purged before it could be counted.
+-- While the last is awaited, what an earlier release has sent does not count, because a redo may have replaced that payee.
 CREATE OR REPLACE VIEW lease.transfer_counts AS
   SELECT r.kind, r.lease, r.job, r.released, n.waiting + CASE a.absent_are WHEN 'waiting' THEN n.absent ELSE 0 END AS waiting,
          n.sent + CASE a.absent_are WHEN 'sent' THEN n.absent ELSE 0 END AS sent,
@@ -163,7 +164,8 @@ CREATE OR REPLACE VIEW lease.transfer_counts AS
          n.withheld, n.returned, n.held
     FROM lease.releases r CROSS JOIN LATERAL (
       SELECT coalesce((SELECT CASE WHEN r.may_be_purged AND NOT lease.awaits_last_transfer(x.kind, x.lease) THEN 'purged' ELSE 'waiting' END
-                         FROM lease.arriving_release x WHERE x.lease = r.lease AND x.kind = r.kind), 'sent') OFFSET 0) a (absent_are)
+                         FROM lease.arriving_release x WHERE x.lease = r.lease AND x.kind = r.kind), 'sent'),
+             lease.awaits_last_transfer(r.kind, r.lease) OFFSET 0) a (absent_are, is_last_awaited)
    CROSS JOIN LATERAL (
       SELECT greatest(r.released - count(*) FILTER (WHERE t.is_owed), 0) AS absent,
              count(*) FILTER (WHERE t.state = 'waiting' AND t.is_owed) AS waiting,
@@ -173,7 +175,8 @@ CREATE OR REPLACE VIEW lease.transfer_counts AS
              count(*) FILTER (WHERE t.state = 'withheld' AND t.is_owed) AS withheld,
              count(*) FILTER (WHERE t.state = 'returned') AS returned, count(*) FILTER (WHERE t.state = 'held') AS held
         FROM unnest('{ready,held,dead,cancelled}'::text[] || CASE WHEN a.absent_are <> 'sent' THEN '{finished}'::text[] END) s (state),
-             lease.transfers_in(r.sends, r.prefix, s.state, NULL) t) n;
+             lease.transfers_in(r.sends, r.prefix, s.state, NULL) t
+       WHERE NOT (a.is_last_awaited AND t.state = 'sent' AND t.since < r.began_at)) n;
 COMMENT ON VIEW lease.transfer_counts IS 'How the transfers of each released period stand.';
 
 CREATE OR REPLACE VIEW lease.dead_transfers AS

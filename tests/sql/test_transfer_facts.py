@@ -231,6 +231,15 @@ def test_purged_transfer__counts_as_sent_only_if_all_had_arrived(lane, released,
     assert (lane.query(counts), lane.query("TABLE lease.open_releases")) == ([after_purge], [])
 
 
+def test_payee_whom_a_redo_has_replaced__does_not_count_for_the_new_one_in_the_outbox(lane):
+    forward(lane)
+    attempt(lane, "finish")
+    result = {"transfers": {"kind": KIND, "prefix": NAME.removesuffix("17"), "count": 1, "last": "18"}}
+    grant = lane.grant_of(start("send/2026-06", job="send"), at=10)
+    lane.decide(grant.says("finish", payload=json.dumps(result)), at=10)
+    assert lane.query("SELECT sent, waiting FROM lease.transfer_counts") == [(0, 1)]
+
+
 def test_transfer_that_comes_back_after_its_purge__may_be_at_the_bank_since_its_seal(lane):
     grant = lane.grant_of(start("pay/2026-06", job="pay"), at=-100)
     lane.decide(grant.says("finish", payload=json.dumps({"seal": PAYLOAD["seal"]})), at=-100)
