@@ -2,6 +2,7 @@
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/apply/scripts.h"
 #include "coordinator/cli/cli_query.h"
+#include "coordinator/cli/outbox/outbox_marks.h"
 
 #include <string.h>
 
@@ -59,6 +60,9 @@ static bool list_kinds(struct plan *plan, const char *name, const struct listing
                  ask(plan, is_mysql ? "CALL leasehold_outbox_status()" : "SELECT kind FROM lease_outbox.status()",
                      &into_fed, error) &&
                  list_job_kinds(plan, &of_jobs, error);
+    /* A backup from before a kind's first row does not name it, and `leasectl recover` must still reconcile it. */
+    if (is_ok && plan->is_described)
+        is_ok = outbox_marks_list_kinds(plan->cli, plan->db, &fed, error) || app_db_is_unavailable(error);
     db_params_init(&params);
     db_param_text(&params, name);
     db_param_text(&params, buf_text(&fed));

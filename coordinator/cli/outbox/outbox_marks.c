@@ -78,3 +78,18 @@ bool outbox_marks_find_restores(struct cli *cli, struct app_db *db, outbox_probl
     db_result_free(marks);
     return is_ok;
 }
+
+bool outbox_marks_list_kinds(struct cli *cli, struct app_db *db, struct buf *kinds, struct error *error) {
+    struct outbox_source source = {0};
+    struct db_result *marks = NULL;
+    bool is_named = false;
+    if (!outbox_db_is_named(db, &is_named, error))
+        return false;
+    if (!is_named)
+        return true;
+    bool is_ok = outbox_source_identify(&source, db, error) && read_marks(cli, &source, &marks, error);
+    for (size_t i = 0; is_ok && i < db_rows(marks); i++)
+        buf_appendf(kinds, "%s%s", kinds->size > 0 ? ", " : "", db_text(marks, i, 0, NULL));
+    db_result_free(marks);
+    return is_ok;
+}

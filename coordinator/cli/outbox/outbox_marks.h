@@ -8,5 +8,7 @@
 /* Reports outbox_held for each kind whose mark is lower in the outbox than in the coordinator's database. */
 bool outbox_marks_find_restores(struct cli *cli, struct app_db *db, outbox_problem_fn *report, void *context,
                                 struct error *error) MUST_USE;
+/* Adds the kinds that this outbox has fed to a list with ", " between them. It omits those that a forwarder reports. */
+bool outbox_marks_list_kinds(struct cli *cli, struct app_db *db, struct buf *kinds, struct error *error) MUST_USE;
 
 #endif
