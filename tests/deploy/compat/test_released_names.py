@@ -6,6 +6,7 @@ import pytest
 
 import release
 from processes import run
+from waiting import eventually
 
 pytestmark = pytest.mark.default
 
@@ -36,7 +37,13 @@ def test_help__lists_each_released_command(bare_place):
 
 
 def test_metrics__describe_each_released_one(small_place):
-    shown = small_place.coordinator().start().get("/metrics")[1]
-    types = dict(re.findall(r"^# HELP (\S+) .+\n# TYPE \1 (\S+)$", shown, re.MULTILINE))
-    assert names(r"^\| `(\w+)`", released_block("operating/monitoring.md", "metrics")) - set(types) == set()
+    def read_types():
+        """The coordinator is ready before its first survey of the database, which adds most gauges."""
+        types = dict(re.findall(r"^# HELP (\S+) .+\n# TYPE \1 (\S+)$", coordinator.get("/metrics")[1], re.MULTILINE))
+        assert released - set(types) == set()
+        return types
+
+    released = names(r"^\| `(\w+)`", released_block("operating/monitoring.md", "metrics"))
+    coordinator = small_place.coordinator().start()
+    types = eventually(read_types, 60, "each released metric is described", every=0.1)
     assert [name for name, kind in types.items() if (kind == "counter") != name.endswith("_total")] == []
