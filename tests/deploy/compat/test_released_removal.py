@@ -9,7 +9,8 @@ from leasectl import YES, Leasectl
 
 def schema_of(application):
     lines = [line for line in application.admin.dump().splitlines() if not line.startswith(("--", "\\"))]
-    return lines + (application.admin.query(f"SHOW GRANTS FOR {application.login}") if application.is_mysql else [])
+    grants = application.admin.query(f"SHOW GRANTS FOR {application.login}") if application.is_mysql else []
+    return lines + sorted(grants)
 
 
 def remove(place, application):
