@@ -27,12 +27,13 @@ BEGIN
   UNTIL v_kind IS NULL END REPEAT;
 END //
 
+DROP PROCEDURE IF EXISTS leasehold_outbox_status //
 CREATE PROCEDURE leasehold_outbox_status() SQL SECURITY INVOKER
 BEGIN
   DECLARE v_kind varchar(32) CHARSET ascii COLLATE ascii_bin DEFAULT '';
   DECLARE v_waiting_at, v_repeat_at datetime(6);
-  SELECT kind, TIMESTAMPDIFF(MICROSECOND, seen_at, UTC_TIMESTAMP(6)) DIV 1000, 0, 0, NULL, NULL
-    FROM leasehold_forwarder WHERE kind = '';
+  SELECT v_kind, TIMESTAMPDIFF(MICROSECOND, seen_at, UTC_TIMESTAMP(6)) DIV 1000, 0, 0, NULL, NULL
+    FROM leasehold_forwarder WHERE kind IN ('', '~heartbeat') ORDER BY seen_at DESC LIMIT 1;
   CALL leasehold_outbox_next_kind(v_kind, v_waiting_at, v_repeat_at);
   WHILE v_kind IS NOT NULL DO
     SELECT v_kind, GREATEST(COALESCE(TIMESTAMPDIFF(MICROSECOND, v_waiting_at, UTC_TIMESTAMP(6)), 0), 0) DIV 1000,
@@ -147,11 +148,13 @@ BEGIN
   COMMIT;
 END //
 
+-- An empty p_kind is a heartbeat. It has a row of its own, because on MariaDB each transaction that enqueues holds a shared
+-- lock on the row of the empty kind.
 DROP PROCEDURE IF EXISTS leasehold_outbox_report //
 CREATE PROCEDURE leasehold_outbox_report(p_kind varchar(32) CHARSET ascii, p_refusal text CHARSET utf8mb4)
 SQL SECURITY INVOKER
 BEGIN
-  INSERT INTO leasehold_forwarder VALUES (p_kind, UTC_TIMESTAMP(6), p_refusal)
+  INSERT INTO leasehold_forwarder VALUES (IF(p_kind = '', '~heartbeat', p_kind), UTC_TIMESTAMP(6), p_refusal)
   ON DUPLICATE KEY UPDATE seen_at = UTC_TIMESTAMP(6), refusal = p_refusal;
   IF p_kind = '' THEN
     CALL leasehold_outbox_forget_fates();

@@ -291,6 +291,18 @@ def test_rows_that_the_application_has_locked__hold_up_no_others(app):
     assert app.keys() == sorted(keys)
 
 
+@pytest.mark.default_for("mariadb")
+def test_open_transaction_that_has_enqueued__holds_up_no_heartbeat(app):
+    """A heartbeat that waited would stop the forwarder, and the application's next inserts would wait behind it."""
+    app.query(f"UPDATE {app.heartbeats} SET seen_at = '2020-01-01'")
+    app.session().enqueue("files", "uncommitted")
+    forwarder = app.session()
+    forwarder.query("SET innodb_lock_wait_timeout = 1" if app.is_mysql else "SET lock_timeout = '1s'")
+    forwarder.call("report", "", "")
+    ((kind, silent_ms, *_),) = forwarder.call("status")
+    assert kind == "" and silent_ms < 3_600_000
+
+
 def test_take__with_a_full_window_examines_few_rows_and_repeats_seldom(app):
     if not app.is_mysql:
         pytest.skip("PostgreSQL counts in its index, and marks dead entries as it passes them")
