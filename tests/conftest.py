@@ -1,7 +1,9 @@
 """Offers the shared fixtures to every test, and registers the plugins of tests/support."""
 
+import gc
 import os
 import random
+import sys
 
 import preparations
 import selection
@@ -29,6 +31,12 @@ def pytest_configure(config):
         config.pluginmanager.register(plugin)
     if config.option.spread:
         config.pluginmanager.register(spread)
+
+
+def pytest_collection():
+    """The programs that the tests start write no bytecode. pytest does, because it rewrites thousands of assertions."""
+    sys.dont_write_bytecode = False
+    gc.set_threshold(30_000)  # By default, the garbage collector would take a tenth of a worker's time.
 
 
 def pytest_terminal_summary(terminalreporter, config):

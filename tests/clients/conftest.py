@@ -12,6 +12,8 @@ from selection import is_default_suite
 from services import Services
 
 HERE = pathlib.Path(__file__).resolve().parent
+# A worker's coordinator is idle for most of the default suite. In the other suites, it has the default settings.
+SELDOM_POLLING = {"reap_poll_ms": 200, "kafka_fetch_wait_max_ms": 500}
 
 
 def file_or_worker(config, **_):
@@ -24,7 +26,8 @@ def place(request, kafka, build):
     gate = [(HERE.parents[1] / "sql/gate/gate.sql").read_text(encoding="utf-8")]
     grants = ("USAGE ON", "SELECT ON ALL TABLES IN", "SELECT ON ALL SEQUENCES IN")
     gate += [f"GRANT {grant} SCHEMA lease_gate TO lease_reader" for grant in grants]
-    with audited_place(request, kafka, build, gate) as place:
+    settings = SELDOM_POLLING if is_default_suite(request.config) else {}
+    with audited_place(request, kafka, build, gate, **settings) as place:
         yield place
 
 

@@ -9,13 +9,13 @@ from leasectl import small_topics
 
 
 @contextlib.contextmanager
-def audited_place(request, kafka, build, statements=()):
+def audited_place(request, kafka, build, statements=(), **settings):
     folder = folder_of(request, build, request.getfixturevalue("worker_id"))
     with contextlib.closing(Place(given_postgres(), kafka, build, folder)) as place:
         place.copy_schema()
         for statement in statements:
             place.database.query(statement)
-        small_topics(place).coordinator().start()
+        small_topics(place).coordinator(**settings).start()
         yield place
         place.wait_idle()
         found = Books(place).audit()

@@ -63,8 +63,10 @@ class Session:
 
 
 class App:
-    def __init__(self, database, is_mysql):
-        self.database, self.is_mysql = database, is_mysql
+    """`keeps_connection` is for PostgreSQL, where a new connection costs far more than a query."""
+
+    def __init__(self, database, is_mysql, keeps_connection=False):
+        self.database, self.is_mysql, self.keeps_connection = database, is_mysql, keeps_connection
         self.url = database.url() if is_mysql else database.uri()
         self.table = self.table_of(is_mysql)
         self.heartbeats = "leasehold_forwarder" if is_mysql else "lease_outbox.forwarder"
@@ -80,6 +82,8 @@ class App:
         return session
 
     def query(self, sql, *parameters):
+        if self.keeps_connection:
+            return self.database.query(sql, parameters or None)
         session = Session(self)
         with contextlib.closing(session.connection):
             rows = session.query(sql, *parameters)
@@ -149,7 +153,7 @@ def app_on(server, request, leasectl=None):
     """With `leasectl`, the outbox is installed."""
     is_mysql = server != "postgresql"
     database = request.getfixturevalue(f"{server}_server" if is_mysql else "postgres").create_database("app")
-    app = App(database, is_mysql)
+    app = App(database, is_mysql, keeps_connection=not is_mysql)
     with app.ending:
         app.ending.callback(database.drop)
         if leasectl:

@@ -1,4 +1,4 @@
-"""Compiles the Python client once per content. The tests write no bytecode, so each program would compile it again."""
+"""Compiles the Python client once per content. The tests' programs write no bytecode, so each would compile it."""
 
 import hashlib
 import shutil

@@ -52,19 +52,21 @@ def pytest_itemcollected(item):
         item.add_marker("slow")
 
 
-def turn_of(item):
+def turn_of(item, sharing_files):
     if item.get_closest_marker("early"):
         return 0
     if item.get_closest_marker("alone"):
         return 3
     # The coordinator that the clients' tests may share runs until the end, and uses a processor even when it is idle.
-    return 2 if item.nodeid.startswith("tests/clients/") else 1
+    return 2 if item.path in sharing_files else 1
 
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_collection_modifyitems(items):
     yield
-    items.sort(key=lambda item: (turn_of(item), item.path))
+    of_clients = (item for item in items if item.nodeid.startswith("tests/clients/"))
+    sharing_files = {item.path for item in of_clients if "place" in item.fixturenames}
+    items.sort(key=lambda item: (turn_of(item, sharing_files), item.path))
 
 
 @pytest.hookimpl(hookwrapper=True, tryfirst=True)

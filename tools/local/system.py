@@ -36,6 +36,11 @@ FOLDER_PREFIX = "leasehold-"
 MEMORY, MEMORY_NEEDED = "/dev/shm", 8 << 30      # a folder in memory, and how much must be free there
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PYTHON_SETTINGS = {"PYTHONDONTWRITEBYTECODE": "1", "PYTHONPATH": f"{ROOT}/tools/local:{ROOT}/tests/support"}
+# These settings save processor time in a short run. Each new session must map the buffers that it reads, and a reused WAL file
+# is cheaper than a new one. An idle broker wakes its threads and writes empty metadata records.
+QUICK_POSTGRES = {"shared_buffers": "32MB", "max_wal_size": "256MB", "min_wal_size": "256MB"}
+QUICK_KAFKA = {"num.io.threads": 2, "num.network.threads": 1, "background.threads": 2, "metadata.max.idle.interval.ms": 0,
+               "metric.reporters": ""}
 
 
 def tell(text):
@@ -115,9 +120,11 @@ class System:
         self.folder = folder
         self.postgres = self.kafka = None
         if "database" in parts:
-            self.postgres = GivenPostgres(database) if database else Postgres(f"{folder}/postgres", authentication=authentication)
+            settings = QUICK_POSTGRES if quick else None
+            self.postgres = GivenPostgres(database) if database else Postgres(f"{folder}/postgres", settings=settings, authentication=authentication)
         if "broker" in parts:
-            self.kafka = GivenKafka(brokers) if brokers else Kafka(f"{folder}/kafka", quick=quick, tell=tell)
+            properties = QUICK_KAFKA if quick else None
+            self.kafka = GivenKafka(brokers) if brokers else Kafka(f"{folder}/kafka", quick=quick, properties=properties, tell=tell)
 
     def __enter__(self):
         try:

@@ -1,5 +1,6 @@
 """The tests that need no server. The kit is the coordinator, and SQLite the database."""
 
+import gc
 import importlib.util
 import sqlite3
 import tempfile
@@ -9,6 +10,11 @@ import pytest
 
 if missing := [name for name in ("confluent_kafka", "sqlalchemy") if not importlib.util.find_spec(name)]:
     raise pytest.UsageError(f"{' and '.join(missing)} must be installed: in clients/python, run pip install '.[test]'")
+
+
+def pytest_collection():
+    """By default, the garbage collector would take a tenth of the time."""
+    gc.set_threshold(30_000)
 
 
 @pytest.fixture

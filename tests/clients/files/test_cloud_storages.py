@@ -15,5 +15,5 @@ from python_client import compiled_client
 def test_storage(tmp_path, cloud, location):
     with emulated(cloud, tmp_path) as environment:
         environment |= {"PYTHONPATH": str(compiled_client()), "CLOUD": cloud, "LOCATION": location}
-        said = run([programs(cloud) / "python", "-B", Path(__file__).parent / "hosts/clouds.py"], env=environment)
+        said = run([programs(cloud) / "python", Path(__file__).parent / "hosts/clouds.py"], env=environment)
     assert "Ran 16 tests" in said

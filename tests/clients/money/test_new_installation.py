@@ -29,7 +29,7 @@ class Installation:
         self.place = Place(postgres, kafka, build, folder / secrets.token_hex(3))
         self.ending = ending.enter_context(contextlib.ExitStack())
         self.ending.callback(self.place.close)
-        self.place.ctl("migrate")
+        self.place.copy_schema()
         small_topics(self.place, 1).coordinator().start()
         self.file = pathlib.Path(self.place.folder, "leasehold.ini")
         self.file.write_text(FILE)

@@ -14,6 +14,7 @@ from waiting import eventually
 
 WHO = ("--actor", "ann", "--reason", "a test")
 PAYEES = {"ann": 1, "bo": 2, "cy": 3}
+SKIP_SILENCE = "UPDATE lease.outbox_source SET seen_at = seen_at - interval '15 seconds' WHERE kind = %s"
 
 
 @pytest.fixture(params=SERVERS)
@@ -192,6 +193,8 @@ def test_restore__lists_a_return_whose_notice_no_worker_had_read(month):
 
     month.app.forwarding.kill()
     month.app.load(dump)
+    # Otherwise `recover` would wait for 15 s, to see that the former forwarder stays silent.
+    month.place.database.query(SKIP_SILENCE, [month.kind])
     month.ctl("recover", *WHO).check(NO)
     month.app.forwarding = month.app.forwarder(month.place)
     month.ctl("recover", *WHO)

@@ -54,6 +54,8 @@ def emulated(cloud, folder):
     environment = {"ADDRESS": address, "STORAGE_EMULATOR_HOST": address, "AWS_ENDPOINT_URL": address}
     environment |= {"AWS_EC2_METADATA_DISABLED": "true", "AWS_ACCESS_KEY_ID": "x", "AWS_SECRET_ACCESS_KEY": "x"}
     environment |= {"AZURITE_ACCOUNTS": "shop:c2VjcmV0", "NO_GCE_CHECK": "true"}
+    # The libraries are too large to compile in advance, so each module keeps the bytecode of its first use.
+    environment["PYTHONDONTWRITEBYTECODE"] = ""
     server = Child(cloud, emulator(cloud, port), folder / f"{cloud}.log", env=environment, cwd=folder).start()
     try:
         eventually(lambda: listens(port), 120, "the emulator listens")

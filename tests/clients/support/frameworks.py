@@ -14,7 +14,6 @@ from java_client import ROOT
 
 # pytest.ini cannot name the environment: it is built on first use, under a digest of its requirements.
 sys.path[:0] = [str(ROOT / "clients/python/src"), *map(str, python_environment().glob("lib/*/site-packages"))]
-sys.dont_write_bytecode = True
 
 for module in ("leasehold.testing", "django.test", "sqlalchemy.orm", "sqlalchemy.ext.asyncio"):
     importlib.import_module(module)

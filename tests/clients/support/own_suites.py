@@ -4,6 +4,7 @@ from applications import python_environment
 from java_client import ROOT
 from processes import run
 from spring_builds import MODULES, kit, libraries, run_junit, starter
+from system import temporary_folder
 
 JAVA_TESTS = MODULES / "tests/src/test/java/leasehold"
 # Each report on files makes filters of 48 MB. In a smaller young generation, they would cause full collections.
@@ -12,12 +13,16 @@ JAVA_OPTIONS = [f"-Dleasehold.root={ROOT}", "-Xms256m", "-Xmn160m"]
 
 def python_command():
     """For the folder clients/python."""
-    python = ["env", "PYTHONPATH=", "PYTEST_ADDOPTS=", python_environment() / "bin/python", "-B"]
+    python = ["env", "PYTHONPATH=", "PYTEST_ADDOPTS=", "PYTHONDONTWRITEBYTECODE=", python_environment() / "bin/python"]
     return [*python, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--tb=short"]
 
 
 def run_python():
-    return run(python_command(), cwd=ROOT / "clients/python")
+    """Most tests write a SQLite file, so their folder is in memory."""
+    with temporary_folder(in_memory=True) as folder:
+        # The client's own requirements do not include pytest-django.
+        options = ["-p", "no:django", f"--basetemp={folder}/tests"]
+        return run([*python_command(), *options], cwd=ROOT / "clients/python")
 
 
 def java_classpath():
