@@ -606,7 +606,10 @@ static void test_client__a_large_start_that_is_lost_for_us_asks_for_nothing_more
     link_free(client.link);
 }
 
-int main(void) {
+/* An argument is a pattern of tests to skip. */
+int main(int argc, char **argv) {
+    if (argc > 1)
+        cmocka_set_skip_filter(argv[1]);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_worker__sends_again_what_an_answer_does_not_speak_of),
         cmocka_unit_test_setup_teardown(test_worker__forgets_a_command_that_was_answered_whole, setup_worker, teardown_worker),

@@ -41,6 +41,10 @@ SAMPLES = [
     ("unbooked-and-adopted", "python on mariadb", 0),
     ("retried-before-a-verdict", "python on postgresql", 0),
     ("rechecked", "java on postgresql", 0),
+    ("short-restore", "python on postgresql", 0),
+    ("short-older-backup", "python on mariadb", 0),
+    ("short-both-restored", "python on postgresql", 0),
+    ("short-jump", "python on mariadb", 0),
 ]
 
 
@@ -80,13 +84,13 @@ def test_one_history(check):
 
 
 @pytest.mark.default_for(
-    "restored",
-    "older-backup",
     "repeated-and-adopted",
-    "both-restored",
-    "jumped",
     "redo-forgotten",
     "unbooked-and-adopted",
+    "short-restore",
+    "short-older-backup",
+    "short-both-restored",
+    "short-jump",
 )
 @pytest.mark.parametrize(("name", "stack", "more_payees"), SAMPLES, ids=[name for name, *_ in SAMPLES])
 def test_sample(check, seeded, name, stack, more_payees):

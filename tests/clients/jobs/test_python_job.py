@@ -72,9 +72,7 @@ def test_nothing_committed__begins_although_an_audit_row_was(job):
     assert (job(), job.paid()) == (Outcome.FINISHED, ALL_AT_60)
 
 
-@pytest.mark.default_for(
-    "any_mysql-django-UPDATE contract SET rate = 60", "any_mysql-django-INSERT INTO share VALUES (7, 1, 'bo')"
-)
+@pytest.mark.default_for("any_mysql-django-UPDATE contract SET rate = 60")
 @pytest.mark.parametrize("edit", ["UPDATE contract SET rate = 60", "INSERT INTO share VALUES (7, 1, 'bo')"])
 def test_changed_basis__starts_over(job, edit):
     job.fail_at(20)

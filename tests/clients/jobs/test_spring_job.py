@@ -10,9 +10,17 @@ from spring_job_runner import check, junit
 @pytest.mark.repeats
 def test_barriers(place, request, postgres):
     """Those that need Spring, Batch or a server. clients/java/tests has the others."""
-    tests = ["JobTest#aChangedBasisStartsOver", "JobTest#aWatchedChangeDoesNotFinish", "BatchTest"]
+    tests = [
+        "JobTest#aChangedBasisStartsOver",
+        "JobTest#aWatchedChangeDoesNotFinish",
+        "JobTest#aRestoredDatabaseIsNotPaidAgain",
+        "BatchTest#aStepContinuesWithAnotherChunkSize",
+        "BatchTest#aChangedBasisStartsOverOrLaunchesNothing",
+        "BatchTest#otherItemsStartOver",
+        "BatchTest#aLaunchWithoutTheFenceIsRefused",
+    ]
     with royalty_shop("any_mysql", request, place) as shop:
-        check(place, request, postgres, shop, 3, [*tests, "JobTest#aRestoredDatabaseIsNotPaidAgain"])
+        check(place, request, postgres, shop, 3, tests)
 
 
 @pytest.mark.parametrize(("server", "boot"), [("postgresql", 4), ("any_mysql", 3)])

@@ -76,7 +76,6 @@ def test_tenants_whose_periods_have_other_names__share_a_job(month, request, tmp
         assert tenant.compute(month.job, "shop2-2026-06", SEALED) == "finished"
 
 
-@pytest.mark.default_for("postgresql-django-numbers")
 @pytest.mark.parametrize("periods", [("2025", "2026", "2027"), ("may", "june", "july")], ids=["numbers", "words"])
 def test_shards_with_undated_periods__both_pay_and_get_a_notice(month, request, tmp_path, periods):
     def notices():

@@ -64,7 +64,6 @@ def report(month, finding):
     month.place.database.query(age)
 
 
-@pytest.mark.default_for("postgresql-django")
 def test_late_rows_of_a_released_period__offer_a_redo_that_runs_and_names_the_loss(month):
     report(month, "late_rows")
     outdated = month.ctl("dismiss", month.run, "--finding", "finished_in_copy", "--actor", "ann", "--reason", "stopped")

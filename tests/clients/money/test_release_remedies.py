@@ -121,7 +121,6 @@ def test_close_before_paying__lets_one_operator_pay_and_stops_the_release(month)
     assert (month.release(seal), enqueued(month)) == ("stopped", [])
 
 
-@pytest.mark.default_for("postgresql-django")
 def test_negative_payouts__have_their_own_advice_and_hide_no_closed_account(month):
     sealed(month, {"a-negative": -4, "z's closed": 3, "paid": 5})
     month.bank.fate = lambda reference: "refused" if "closed" in reference else "ok"

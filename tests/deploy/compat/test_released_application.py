@@ -10,7 +10,7 @@ from leasectl import NO, YES
 from money_site import await_counts, earn, files, received
 from waiting import eventually
 
-pytestmark = [pytest.mark.default_for("0.9.0-postgresql-java", "0.9.0-mariadb-python"), pytest.mark.early]
+pytestmark = [pytest.mark.default_for("0.9.0-mariadb-python"), pytest.mark.early]
 
 EARNINGS = [("a", 10, "KRW"), ("a", 10, "KRW"), ("a", 3, "USD"), ("b", 4000, "KRW")]
 DUE = {"a/KRW": [20], "a/USD": [3], "b/KRW": [4000]}

@@ -48,7 +48,6 @@ def assert_rejected_during_a_run(place, application, statement):
             may_end.touch()
 
 
-@pytest.mark.default_for("mariadb-rename column")
 @pytest.mark.parametrize("migration", MIGRATIONS)
 def test_migration__is_reported_if_it_stops_starts_and_apply_repairs_it(place, application, migration):
     statement, edit, rejected = MIGRATIONS[migration]
@@ -70,7 +69,6 @@ def test_migration__is_reported_if_it_stops_starts_and_apply_repairs_it(place, a
     assert_rejected_during_a_run(place, application, f"UPDATE {rejected} = 7 WHERE id = 1")
 
 
-@pytest.mark.default_for("mariadb")
 def test_guard_without_any_trigger__is_reported(place, application):
     """So it looks after a restore without triggers. To a restricted login on MySQL, every guard looks so."""
     if not application.is_mysql:
