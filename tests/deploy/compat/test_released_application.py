@@ -85,6 +85,20 @@ def test_setup_file__is_in_place_after_one_apply(site):
     assert {step["state"] for step in steps} == {"in_place"}
 
 
+def test_open_transaction_that_has_enqueued__holds_up_no_heartbeat(site):
+    """On MariaDB, the old version's procedure waited for it."""
+    application, forwarder = site.app.session(), site.app.session()
+    application.enqueue("files", "uncommitted")
+    forwarder.query("SET innodb_lock_wait_timeout = 5" if site.app.is_mysql else "SET lock_timeout = '5s'")
+    latest = f"SELECT max(seen_at) FROM {site.app.heartbeats}"
+    before = site.app.query(latest)
+    try:
+        forwarder.call("report", "", "")
+    finally:
+        application.rollback()
+    assert site.app.query(latest) > before
+
+
 def test_approved_seal__is_released(site):
     assert site.new("release approved") == "FINISHED"
     await_counts(site, "approved", sent=3)
