@@ -274,6 +274,7 @@ static const struct {
      "mysql://"},
     {"app_db_lost", CLI_UNAVAILABLE, "check that the server of the application's database is running"},
     {"app_db_login", CLI_PERMISSION, "check user and password in the URL of the application's database"},
+    {"app_db_old", CLI_CONFIGURATION, NULL},
     {"app_db_no_guard", CLI_CONFIGURATION, "install or upgrade the guard with 'leasectl guard add'"},
     {"app_db_no_definer", CLI_CONFIGURATION, "repair the guard with 'leasectl guard add'"},
     {"record_outdated", CLI_CONFIGURATION, NULL},

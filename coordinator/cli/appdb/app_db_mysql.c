@@ -48,6 +48,11 @@ static const struct {
     {MYSQL_INTERACTION_TIMEOUT, ERROR_RETRY, "app_db_lost"},
 };
 
+static bool fail_as_too_old(struct app_mysql *mysql, const char *versions, struct error *error) {
+    return error_set(error, ERROR_FATAL, "app_db_old", "the server is too old (%s): upgrade it to %s",
+                     mysql_get_server_info(mysql->connection), versions);
+}
+
 static bool fail(struct app_mysql *mysql, struct error *error) {
     unsigned number = mysql_errno(mysql->connection);
     bool is_client_error =
@@ -62,10 +67,7 @@ static bool fail(struct app_mysql *mysql, struct error *error) {
     mysql->is_broken |= strcmp(code, "app_db_lost") == 0;
     if (number == ER_UNKNOWN_SYSTEM_VARIABLE &&
         strstr(mysql_error(mysql->connection), "innodb_snapshot_isolation") != NULL)
-        return error_set(
-            error, kind, code,
-            "the server is too old (%s): upgrade it to MariaDB 10.11.8 or a later 10.11, or to 11.4.2 or later",
-            mysql_get_server_info(mysql->connection));
+        return fail_as_too_old(mysql, "MariaDB 10.11.8 or a later 10.11, or to 11.4.2 or later", error);
     if (strncmp(code, "LE", 2) == 0)
         return error_set(error, kind, code, "%s", mysql_error(mysql->connection));
     return error_set(error, kind, code, "MySQL error %u: %s", number, mysql_error(mysql->connection));
@@ -94,6 +96,17 @@ static void set_options(MYSQL *connection, const struct app_url *url, int deadli
                       "mysql_native_password,caching_sha2_password,sha256_password,client_ed25519,parsec");
 }
 
+/* The server evaluates these comments itself, because a proxy announces a version of its own. An old MySQL returns no
+ * row, and an old MariaDB does not know the variable. */
+static bool require_version(struct app_mysql *mysql, struct error *error) {
+    const char *sql = "/*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */ "
+                      "SELECT 1 FROM DUAL WHERE false /*!80030 OR true */ /*M! OR true */";
+    bool is_recent = false;
+    if (!app_mysql_query(mysql, sql, &(struct app_reader){app_db_note_row, &is_recent}, error))
+        return false;
+    return is_recent || fail_as_too_old(mysql, "MySQL 8.0.30 or later", error);
+}
+
 static bool connect_to(struct app_mysql *mysql, const struct app_url *url, struct error *error) {
     if (mysql_real_connect(mysql->connection, url->socket != NULL ? NULL : url->host, url->user, url->password,
                            url->database, url->port, url->socket, CLIENT_MULTI_RESULTS) == NULL)
@@ -112,7 +125,7 @@ bool app_mysql_open(const char *url, int deadline_ms, struct app_mysql **ret_mys
     bool is_ok = app_url_parse(url, &parts, error);
     if (is_ok) {
         set_options(mysql->connection, &parts, deadline_ms);
-        is_ok = connect_to(mysql, &parts, error);
+        is_ok = connect_to(mysql, &parts, error) && require_version(mysql, error);
     }
     app_url_release(&parts);
     if (is_ok)

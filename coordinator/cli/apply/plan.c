@@ -141,10 +141,6 @@ bool step_query(struct plan *plan, struct step *step, const char *sql, const cha
     return app_job_query(plan->db, sql, parameters, count, reader, &error) || step_fail_with(plan, step, &error);
 }
 
-bool step_require_mysql_version(struct plan *plan, struct step *step) {
-    return step_query(plan, step, "/*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */ DO 0", NULL, NULL);
-}
-
 void step_list_rows(void *context, const struct app_row *row) {
     struct buf *list = context;
     buf_appendf(list, "%s%s", list->size > 0 ? ", " : "", row->values[0] != NULL ? row->values[0] : "");

@@ -95,8 +95,6 @@ bool step_fail_in_leasehold(struct step *step, const struct error *error);
 /* Runs one statement in the application's database, with the login's own search path. `parameters` ends with NULL. */
 bool step_query(struct plan *plan, struct step *step, const char *sql, const char *const *parameters,
                 const struct app_reader *reader) MUST_USE;
-/* Fails on a MariaDB that is too old for the procedures, before any of them is installed or printed. */
-bool step_require_mysql_version(struct plan *plan, struct step *step) MUST_USE;
 /* A reader's handler that appends the first column to its context, a struct buf, with ", " between rows. */
 void step_list_rows(void *context, const struct app_row *row);
 

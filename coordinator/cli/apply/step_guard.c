@@ -55,8 +55,7 @@ static bool look_in_mysql(struct plan *plan, struct step *step) {
     enum guard_state state = GUARD_ABSENT;
     add_arguments(&call, plan, step->section);
     call_add_option(&call, "print-sql", NULL);
-    bool is_ok = step_require_mysql_version(plan, step) &&
-                 call_begin(&call, plan, step, setup_section_table(step->section)) &&
+    bool is_ok = call_begin(&call, plan, step, setup_section_table(step->section)) &&
                  call_end(&call, step,
                           step->section->type == SETUP_GUARD ? mysql_guard_look(&call.cli, &state, &extra)
                                                              : mysql_fence_look(&call.cli, &state));

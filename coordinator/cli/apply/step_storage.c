@@ -39,8 +39,7 @@ static bool look_at_outbox(struct plan *plan, struct step *step) {
     if (!outbox_script_is_installed(plan->db, &is_installed, &error))
         return step_fail_with(plan, step, &error);
     step_set(step, is_installed ? STEP_IN_PLACE : STEP_MISSING, "%s", is_installed ? "" : "the outbox and the gate");
-    if (plan->dialect == APP_MYSQL &&
-        !((is_installed || step_require_mysql_version(plan, step)) && note_outdated_procedures(plan, step)))
+    if (plan->dialect == APP_MYSQL && !note_outdated_procedures(plan, step))
         return false;
     return (outbox_db_check_settings(plan->db, &(struct app_reader){note_setting, step}, &error) ||
             step_fail_with(plan, step, &error)) &&
