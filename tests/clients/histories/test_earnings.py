@@ -114,3 +114,32 @@ def test_weeks_become_months__and_the_last_weeks_balance_and_late_sale_are_paid(
         assert sorted(float(payment["amount"]) for payment in shop.read_statement()) == [2050, 2700]
         assert shop.ctl("jobs", "settlement/send-royalties/2026-W22", "-o", "json").json[0]["outcome"] == "finished"
         assert shop.app.query("SELECT amount, carried FROM payout ORDER BY id") == [(0, 700), (2700, 0), (2050, 0)]
+
+
+@pytest.mark.parametrize("stack", STACKS[2:], ids=["django-shop", "spring-shop"])
+def test_months_become_weeks__and_the_days_between_are_reported_and_paid(shop_on, stack):
+    """June ends on a Tuesday, and the week 28 begins on 6 July."""
+
+    def call_on(day):
+        shop.now = datetime.datetime.fromisoformat(f"{day}T00:00Z")
+        assert shop.fire_timer() is None
+
+    with shop_on(stack) as shop:
+        shop.open_shop("2026-06")
+        shop.app.query("INSERT INTO seller (id, name, account, rate, picture) VALUES (1, 'Seller', 'one', 1, '')")
+        for day, amount in (("2026-06-15", 700), ("2026-07-02", 300), ("2026-07-08", 2000)):
+            shop.app.query("INSERT INTO sale (seller_id, amount, booked_at) VALUES (1, %s, %s)", amount, day)
+        call_on("2026-07-01")
+        shop.change_calendar("week", "2026-W28")
+        correction = ("--payee", "1", "--amount", "300", "--key", "gap", "--actor", "ann", "--reason", "1 to 5 July")
+        shop.ctl("books", "correct", "settlement/royalties", *correction).check(YES)
+        call_on("2026-07-14")
+        for period in ("2026-06", "2026-W28"):
+            shop.call("approve", period, shop.call("read_list", period)["seal"])
+        call_on("2026-07-15")
+        assert shop.read_statement() == []
+
+        (gap,) = shop.ctl("stuck", "--problem", "late_change", "-o", "json").json
+        Operator(shop, {}).follow(gap, "dismiss").check(YES)
+        call_on("2026-07-16")
+        assert [float(payment["amount"]) for payment in shop.read_statement()] == [3000]
