@@ -30,23 +30,31 @@ def closed_port():
 
 @pytest.fixture
 def shop(tmp_path, monkeypatch):
+    def account_of(payee):
+        return payroll.query("SELECT account FROM seller WHERE payee = %s", payee)[0][0]
+
     def load(url):
         code = "\n".join(snippets("money-stripe.md", "client", "send", "find", "webhook"))
         code = code.replace("max_network_retries=0", f"max_network_retries=0, base_addresses={{'api': {url!r}}}")
         assert url in code
-        page = {"account_of": lambda payee: f"acct_{payee}", "connect": payroll.connect}
+        page = {"account_of": account_of, "connect": payroll.connect}
         exec(code.replace("find=find)", "find=find, database=connect)"), page)
         return page
 
     for name, value in {"STRIPE_SECRET_KEY": "sk_live_local", "STRIPE_WEBHOOK_SECRET": SECRET, "no_proxy": "*"}.items():
         monkeypatch.setenv(name, value)
     with Stripe() as stripe, payroll_on(lambda: sqlite3.connect(tmp_path / "shop.db"), "") as payroll:
+        payroll.query("CREATE TABLE seller (payee text, account text)")
+        payroll.query("INSERT INTO seller VALUES ('ann', 'acct_ann'), ('bo', 'acct_bo'), ('cy', 'acct_cy')")
         stripe.balances.update({(None, "usd"): 10**6, (None, "krw"): 10**6})
         yield SimpleNamespace(stripe=stripe, payroll=payroll, load=load, page=load(stripe.url))
 
 
 def release(shop, rows="ann 12.34 currency=USD"):
-    shop.payroll.seal(rows, currency="currency")
+    shop.payroll.earn(rows)
+    accounts = "SELECT payee, account FROM seller"
+    seal = leasehold.Seal(payee="payee", amount="amount", currency="currency", account=accounts)
+    assert shop.payroll.settle(seal=seal) == "FINISHED"
     assert shop.payroll.release() == "FINISHED"
 
 
@@ -145,6 +153,24 @@ def test_pending_funds__are_paid_out_once_they_are_available(shop, lags):
     assert (work(shop), shop.stripe.holdings()) == ("sent", {"banks usd": 1234})
 
 
+def test_account_that_changes_during_an_attempt__gets_no_money(shop):
+    def find_and_change(transfer):
+        receipt = shop.page["find"](transfer)
+        shop.payroll.query("UPDATE seller SET account = 'acct_new' WHERE payee = 'ann'")
+        return receipt
+
+    sender = leasehold.Sender(shop.page["send"], find=find_and_change, database=shop.payroll.connect)
+    release(shop)
+    assert work(shop, page={"sender": sender}) == "sent"
+    assert [transfer["destination"] for transfer in shop.stripe.objects["transfers"]] == ["acct_ann"]
+
+
+def test_seal_without_accounts__moves_no_money(shop):
+    shop.payroll.seal("ann 12.34 currency=USD", currency="currency")
+    assert shop.payroll.release() == "FINISHED"
+    assert (work(shop), shop.stripe.holdings()) == ("refused", {})
+
+
 def test_disconnected_account__is_refused(shop):
     shop.stripe.disconnected.add("acct_ann")
     release(shop)
@@ -157,7 +183,7 @@ def test_account_that_is_disconnected_after_a_lost_answer__ends_with_a_person(sh
     release(shop)
     work(shop)
     shop.stripe.disconnected.add("acct_ann")
-    shop.page["account_of"] = lambda _: present_account
+    shop.payroll.query("UPDATE seller SET account = %s WHERE payee = 'ann'", present_account)
     assert (work(shop, 25), shop.stripe.holdings()) == ("undecided", {"banks usd": 1234})
 
 
