@@ -57,49 +57,76 @@ static enum cli_exit jump(struct recover *recover) {
     return recover_call(recover, &leap, NULL);
 }
 
-struct backlog {
-    int64_t waiting, consumed;
-    bool is_halted;
-};
+static const struct lag_place *find_place(const struct lag *lag, const struct lag_place *wanted) {
+    for (const struct lag_place *place = lag->places; place < lag->places + lag->count; place++)
+        if (place->partition == wanted->partition && strcmp(place->topic, wanted->topic) == 0)
+            return place;
+    return NULL;
+}
 
-/* A command that has only just arrived is no part of the replay. */
-static bool read_backlog(struct recover *recover, struct kafka_reader *reader, struct backlog *ret_backlog) {
-    enum { RECENT_MS = 300 };
-    struct lag lag = {0};
-    bool is_ok = lag_read(recover->coordinator, reader, cli_topic_prefix(recover->cli), &lag, &recover->error);
-    *ret_backlog = (struct backlog){0};
-    for (const struct lag_place *place = lag.places; is_ok && place < lag.places + lag.count; place++) {
-        ret_backlog->is_halted |= place->halted[0] != '\0';
-        ret_backlog->consumed += place->next_offset;
-        if (place->behind > 0 && (place->behind_ms == LAG_UNKNOWN || place->behind_ms > RECENT_MS))
-            ret_backlog->waiting += place->behind;
+/* What has arrived since the first look does not count, because other applications may never stop sending. */
+static int64_t count_remaining(const struct lag *first, const struct lag *now) {
+    int64_t remaining = 0;
+    for (const struct lag_place *goal = first->places; goal < first->places + first->count; goal++) {
+        const struct lag_place *place = goal->behind > 0 ? find_place(now, goal) : NULL;
+        if (place != NULL && place->behind > 0 && place->next_offset < goal->end_offset)
+            remaining += goal->end_offset - place->next_offset;
     }
-    lag_release(&lag);
+    return remaining;
+}
+
+static bool is_halted(const struct lag *lag) {
+    for (const struct lag_place *place = lag->places; place < lag->places + lag->count; place++)
+        if (place->halted[0] != '\0')
+            return true;
+    return false;
+}
+
+static bool read_lag(struct recover *recover, struct kafka_reader *reader, struct lag *ret_lag) {
+    if (!lag_read(recover->coordinator, reader, cli_topic_prefix(recover->cli), ret_lag, &recover->error))
+        return false;
+    if (is_halted(ret_lag))
+        recover_ask(recover, "the input topics are not those that the coordinator has read. If Kafka is new, or has "
+                             "deleted the commands since the backup, run 'leasectl topics apply' and 'leasectl "
+                             "accept --all --actor NAME --reason TEXT'");
+    return true;
+}
+
+/* Waits for the commands and the unpublished decisions that there are now, and tells whether there were any. */
+static bool await_backlog(struct recover *recover, struct kafka_reader *reader, bool *ret_has_waited) {
+    struct lag first = {0};
+    bool is_ok = read_lag(recover, reader, &first);
+    int64_t remaining = count_remaining(&first, &first);
+    int64_t moved_us = clock_monotonic_us(), told_us = moved_us;
+    *ret_has_waited = remaining > 0;
+    while (is_ok && remaining > 0 && !recover->is_waiting) {
+        struct lag now = {0};
+        int64_t before = remaining;
+        cli_pause_ms(LOOK_MS);
+        is_ok = read_lag(recover, reader, &now);
+        remaining = count_remaining(&first, &now);
+        lag_release(&now);
+
+        int64_t now_us = clock_monotonic_us();
+        if (remaining != before)
+            moved_us = now_us;
+        if (now_us - moved_us > STANDSTILL_US) {
+            recover_ask(recover, "start the coordinators. If they run, 'leasectl lag' shows what they do not read");
+        } else if (remaining > 0 && now_us - told_us > PROGRESS_US) {
+            cli_note(recover->cli, "waiting for the coordinators to decide %lld commands", (long long)remaining);
+            told_us = now_us;
+        }
+    }
+    lag_release(&first);
     return is_ok;
 }
 
+/* The second wait is for the decisions that the first one's commands have caused. */
 static bool await_coordinators(struct recover *recover, struct kafka_reader *reader) {
-    struct backlog backlog, before = {0};
-    int64_t moved_us = clock_monotonic_us(), told_us = moved_us;
-    for (; read_backlog(recover, reader, &backlog); before = backlog) {
-        int64_t now_us = clock_monotonic_us();
-        moved_us = backlog.consumed != before.consumed ? now_us : moved_us;
-        if (backlog.is_halted)
-            recover_ask(recover,
-                        "the input topics are not those that the coordinator has read. If Kafka is new, or has "
-                        "deleted the commands since the backup, run 'leasectl topics apply' and 'leasectl "
-                        "accept --all --actor NAME --reason TEXT'");
-        else if (backlog.waiting > 0 && now_us - moved_us > STANDSTILL_US)
-            recover_ask(recover, "start the coordinators");
-        if (recover->is_waiting || backlog.waiting == 0)
-            return true;
-        if (now_us - told_us > PROGRESS_US) {
-            cli_note(recover->cli, "waiting for the coordinators to decide %lld commands", (long long)backlog.waiting);
-            told_us = now_us;
-        }
-        cli_pause_ms(LOOK_MS);
-    }
-    return false;
+    bool has_waited = false;
+    if (!await_backlog(recover, reader, &has_waited))
+        return false;
+    return !has_waited || recover->is_waiting || await_backlog(recover, reader, &has_waited);
 }
 
 static enum cli_exit catch_up(struct recover *recover) {
