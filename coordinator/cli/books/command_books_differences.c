@@ -51,15 +51,57 @@ static bool print(struct cli *cli, struct books *books, const char *const *param
     return is_ok;
 }
 
-static bool require_unanswered(struct books *books, const char *const *parameters, struct error *error) {
+struct corrected_payees {
+    size_t count;
+    struct buf first;
+};
+
+static void count_corrected(void *context, const struct app_row *row) {
+    struct corrected_payees *payees = context;
+    if (strcmp(row->values[1], "1") != 0)
+        return;
+    if (payees->count == 0)
+        buf_append(&payees->first, row->values[0], row->sizes[0]);
+    payees->count++;
+}
+
+/* Only the operator knows whether a correction was meant for the difference, or for a late sale. */
+static bool explain_corrections(struct books *books, const char *const *parameters, struct buf *doubts,
+                                struct error *error) {
+    struct buf statement = BUF_INIT;
+    struct corrected_payees payees = {0};
+    append_statement(books, "books/differences_corrected", parameters, &statement);
+    bool is_ok =
+        app_job_query(books->db, buf_text(&statement), NULL, 0, &(struct app_reader){count_corrected, &payees}, error);
+    if (payees.count > 0)
+        buf_appendf(doubts,
+                    "For %zu of these payees, such as '%s', this period has a correction already. If that has made up "
+                    "for the difference, book its opposite, also with --corrects, and repeat this command. ",
+                    payees.count, buf_text(&payees.first));
+    buf_release(&payees.first);
+    buf_release(&statement);
+    return is_ok;
+}
+
+static bool explain_dismissal(struct books *books, const char *const *parameters, struct buf *doubts,
+                              struct error *error) {
     struct buf found = BUF_INIT;
     bool is_ok = books_read_text(books->db, "books/differences_dismissed", parameters, PARAMETERS, &found, error);
-    if (is_ok && found.size > 0)
-        is_ok = error_set(error, ERROR_REJECT, "books",
-                          "nothing was booked, because differences of %s may have been dismissed before. If your own "
-                          "corrections have made up for those, booking pays them twice. Otherwise add --again",
-                          parameters[RUN]);
+    if (found.size > 0)
+        buf_appendf(doubts, "Differences of this period may have been dismissed before. If your own corrections have "
+                            "made up for those, booking pays them twice. ");
     buf_release(&found);
+    return is_ok;
+}
+
+/* Both causes are named at once, because --again answers both. */
+static bool require_unanswered(struct books *books, const char *const *parameters, struct error *error) {
+    struct buf doubts = BUF_INIT;
+    bool is_ok =
+        explain_dismissal(books, parameters, &doubts, error) && explain_corrections(books, parameters, &doubts, error);
+    if (is_ok && doubts.size > 0)
+        is_ok = error_set(error, ERROR_REJECT, "books", "nothing was booked. %sOtherwise add --again", doubts.data);
+    buf_release(&doubts);
     return is_ok;
 }
 
@@ -115,7 +157,7 @@ const struct cli_command command_books_differences = {
     .examples = "$ leasectl books differences settlement/royalties/2026-06 --book --actor ann --reason 'wrong rate'\n"
                 "  lets the next period make up for the redo of June\n",
     .options = (const struct argument_option[]){{"book", 0, NULL, "add each difference to the payee's next period"},
-                                                {"again", 0, NULL, "book although differences were dismissed before"},
+                                                {"again", 0, NULL, "book despite a dismissal or a correction"},
                                                 {"actor", 0, "NAME", "the operator's name; required with --book"},
                                                 {"reason", 0, "TEXT", "recorded with each entry; required with --book"},
                                                 {0}},

@@ -74,7 +74,10 @@ class BooksSearch(EarningsSearch):
     def _book_and_dismiss(self, month, problems):
         others = [problem for problem in problems if problem["code"] != "differences"]
         if len(others) < len(problems):
-            self.shop.operate("books", "differences", JOB + month, "--book").check(YES)
+            booking = self.shop.operate("books", "differences", JOB + month, "--book")
+            if "has a correction" in booking.err:  # This operator corrects only late sales, and never a difference.
+                booking = self.shop.operate("books", "differences", JOB + month, "--book", "--again")
+            booking.check(YES)
         if any(problem["code"] == "late_rows" for problem in others):
             self._book_corrections(month)
             self.outdated.discard(month)

@@ -35,6 +35,11 @@ def transfer(month, payee):
     return f"{month.kind}/{month.run}/{payee}"
 
 
+def correct_month(month, payee, amount, key):
+    options = ["--payee", payee, "--amount", amount, "--key", key, "--corrects", month.period]
+    books(month, "correct", *options, *WHO, name=f"{KIND}/{month.job}").check(YES)
+
+
 def with_accounts(month, rows):
     for number, payee in enumerate(rows):
         month.app.query("INSERT INTO seller VALUES (%s, %s)", payee, f"110-234-500{number}")
@@ -76,6 +81,9 @@ def test_payments__outlast_a_redo_and_its_differences_are_booked_once(month):
         "gone": ["0", "5", "0", "-5"],
         ODD: ["90.25", "80.50", "0", "9.75"],
     }
+    correct_month(month, "gone", "-5", "by hand")
+    assert "1 of these payees, such as 'gone'" in books(month, "differences", "--book", *WHO).check(NO).err
+    correct_month(month, "gone", "5", "undone")
     for _ in range(2):
         if report := month.reported().get("differences"):
             month.follow(report, "--book")
@@ -138,6 +146,24 @@ def test_dismissed_differences__are_not_booked_unasked(month):
     assert "pays them twice" in books(month, "differences", "--book", *WHO).check(NO).err
     books(month, "differences", "--book", "--again", *WHO).check(YES)
     assert (month.differences(), month.reported()) == ({}, {})
+
+
+def test_correction_that_is_not_the_difference__does_not_stop_the_booking(month):
+    """The redo includes Ann's correction, and Bo's goes the other way. Only Cy's may be the same money."""
+    sealed(month, {"ann": 70, "bo": 70, "cy": 70})
+    pay(month, sent=3)
+    correct_month(month, "ann", "4", "late sale")
+    month.redo({"ann": 80, "bo": 80, "cy": 70})
+    correct_month(month, "bo", "-3", "refund")
+    assert month.release() == "finished"
+    books(month, "differences", "--book", *WHO).check(YES)
+
+    month.redo({"ann": 80, "bo": 77, "cy": 80})
+    correct_month(month, "cy", "2", "late sale")
+    assert month.release() == "finished"
+    assert "such as 'cy'" in books(month, "differences", "--book", *WHO).check(NO).err
+    books(month, "differences", "--book", "--again", *WHO).check(YES)
+    assert month.differences() == {}
 
 
 def test_correction__is_booked_once_and_a_debt_is_carried(month):

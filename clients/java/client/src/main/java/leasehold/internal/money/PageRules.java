@@ -73,7 +73,7 @@ public interface PageRules {
             new TableRule("redone", "listed open !approved kept was_approved !search", "since_approval", "Changes since the earlier approval", "Payee:payee, Approved:amount, Now:amount, Change:change"),
             new TableRule("redone_since_release", "listed open released_before !search", "since_release", "Changes since the release", "Payee:payee, Released:amount, Now:amount, Change:change"),
             new TableRule("unpaid", "listed unpaid !search", "exceptions", "Not paid", "Payee:payee, Due:amount, :, State:state, Reason:text"),
-            new TableRule("differences", "listed differences !search", "exceptions", "Paid with another amount than is due, which only a correction makes up", "Payee:payee, Due:amount, Paid:amount, State:state"),
+            new TableRule("differences", "listed differences !search", "exceptions", "Paid with another amount than is due; once booked, the difference goes to a later period", "Payee:payee, Due:amount, Paid:amount, State:state"),
             new TableRule("by_hand", "listed by_hand !search", "exceptions", "Paid by hand", "Payee:payee, :, Paid:amount"),
             new TableRule("negatives", "listed negatives !search", "exceptions", "Negative amounts, which are not sent", "Payee:payee, Amount:amount"),
             new TableRule("fractions", "listed fractions !search", "exceptions", "Fractions of the currency's smallest unit", "Payee:payee, Amount:amount"),
