@@ -279,7 +279,9 @@ static const struct {
     {"app_db_no_definer", CLI_CONFIGURATION, "repair the guard with 'leasectl guard add'"},
     {"record_outdated", CLI_CONFIGURATION, NULL},
     {"3D000", CLI_CONFIGURATION, "name an existing database in the URL of the application's database"},
-    {"42501", CLI_PERMISSION, "grant the missing privilege to the login in the URL of the application's database"},
+    {"42501", CLI_PERMISSION,
+     "run 'leasectl apply' if the table is Leasehold's; otherwise grant the missing privilege to the login in the URL "
+     "of the application's database"},
     {"25006", CLI_TEMPORARY, "the server is read-only: name the primary in the URL of the application's database"},
 };
 

@@ -182,7 +182,7 @@ def test_stuck__prints_each_choice_under_its_problem(reader):
         "it has finished, but a cause  late_change"
     )
     assert [re.sub("--seen [0-9a-f]{8}", "--seen TOKEN", line.strip()) for line in lines[2:]] == [
-        "once you have booked each payee's difference as a correction that a later period pays:",
+        "once you have booked each payee's difference, if there is any, as a correction that a later period pays:",
         "leasectl dismiss settlement/fees/4 --seen TOKEN" + WHO,
         "if the whole period is wrong, or if you have neither sent nor corrected any of it "
         "and no rate or formula has changed since; the job's discard must undo all its writes; "
