@@ -75,8 +75,9 @@ static bool explain_corrections(struct books *books, const char *const *paramete
         app_job_query(books->db, buf_text(&statement), NULL, 0, &(struct app_reader){count_corrected, &payees}, error);
     if (payees.count > 0)
         buf_appendf(doubts,
-                    "For %zu of these payees, such as '%s', this period has a correction already. If that has made up "
-                    "for the difference, book its opposite, also with --corrects, and repeat this command. ",
+                    "For %zu of these payees, such as '%s', this period has a correction, which BOOKED does not count; "
+                    "'leasectl books entries' lists it. If it has made up for the difference, book its opposite with "
+                    "--corrects and a new key, and repeat this command. ",
                     payees.count, buf_text(&payees.first));
     buf_release(&payees.first);
     buf_release(&statement);
@@ -149,11 +150,12 @@ const struct cli_command command_books_differences = {
     .usage = "KIND/JOB/PERIOD [--book --actor NAME --reason TEXT]",
     .summary = "show where a period has paid other amounts than are due, and book that",
     .help =
-        "A difference is what is due now, less what was paid and what is booked. It comes from a redo, or from a\n"
-        "payment by hand. --book adds each one to the payee's next period, and can be repeated. A transfer that is\n"
-        "unpaid or stopped has no difference, so booking does not pay it.\n"
+        "A difference is what is due now, less what was paid and what this command has booked. It comes from a redo,\n"
+        "or from a payment by hand. --book adds each one to the payee's next period, and can be repeated. A transfer\n"
+        "that is unpaid or stopped has no difference, so booking does not pay it.\n"
         "\n"
-        "Exit code 1: the period's present seal is not released. Needs the application's database.\n",
+        "Exit code 1: the period's present seal is not released, or a dismissal or a correction may have made up for\n"
+        "the differences already. Needs the application's database.\n",
     .examples = "$ leasectl books differences settlement/royalties/2026-06 --book --actor ann --reason 'wrong rate'\n"
                 "  lets the next period make up for the redo of June\n",
     .options = (const struct argument_option[]){{"book", 0, NULL, "add each difference to the payee's next period"},
