@@ -296,6 +296,7 @@ class Client:
             accounts=AccountQuery.of(seal.account) if seal else None,
             holds_on_change=bool(calendar and seal and seal.hold_on_change),
             redo_check=redo_doubts.find,
+            has_paid=redo_doubts.has_paid,
         )
         if self._skips_job(name):
             return Outcome.STOPPED
@@ -379,6 +380,7 @@ class Client:
             ready=None,
             after=check_name(after, NAME_BYTES),
             redo_check=redo_doubts.find,
+            has_paid=redo_doubts.has_paid,
             release=ReleaseHooks(
                 find_obstacle=approval.find_obstacle,
                 conclude=release.conclude,

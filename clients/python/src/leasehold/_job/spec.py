@@ -57,6 +57,8 @@ class JobSpec:
     ready: Work | None
     after: str | None
     redo_check: RedoCheck
+    has_paid: Callable[[Any, str, str], bool]
+    """Gets a driver, a run and a payee, and says whether that transfer is paid. `_money` implements it."""
     dispatch: Callable[[list[Part]], object] | None = None
     watch: Any = None
     output: tuple[str, ...] = ()

@@ -28,6 +28,11 @@ def find(driver: Any, run: str, plan: Plan) -> list[Reason]:
     return doubts + restore_doubts.find(driver, run, plan)
 
 
+def has_paid(driver: Any, run: str, key: str) -> bool:
+    """Whether the period has paid that payee, so that a redo sends nothing more."""
+    return ReleasedPeriod(driver, run).read_paid(key) is not None
+
+
 def _reverses_corrections(driver: Any, run: str, plan: Plan) -> bool:
     """Whether a correction names the period, so that its statement leaves that amount out."""
     job, _, period = run.rpartition("/")

@@ -37,13 +37,13 @@ class Entry(NamedTuple):
     reason: str = ""
     author: str = ""
 
-    def reversal(self, *, is_origin_released: bool) -> Entry:
-        """Returns the opposite entry, which its origin normally takes.
+    @property
+    def is_debt_elsewhere(self) -> bool:
+        """Whether it is a debt that a period other than its origin has taken."""
+        return self.amount < 0 and self.period not in (OPEN, self.origin)
 
-        A debt that another period has taken may not be deducted yet, so an unreleased origin does not pay it back.
-        """
-        is_debt_elsewhere = self.amount < 0 and self.period not in (OPEN, self.origin)
-        period = OPEN if is_debt_elsewhere and not is_origin_released else self.origin
+    def reversal(self, period: str) -> Entry:
+        """Returns the opposite entry, for that period to take."""
         amount = self.amount.copy_negate()
         return Entry(self.payee, f"~reversed/{self.key}", EntryType.REVERSAL, amount, self.origin, period)
 

@@ -6,6 +6,7 @@ carried. A redo keeps what its period has taken. If a later statement exists, a 
 
 import json
 from collections import defaultdict
+from collections.abc import Callable
 from decimal import Decimal
 from typing import Any
 
@@ -17,7 +18,7 @@ from ..sealing.sealed_rows import Query
 from ..store import job_table, release_note, schema
 from ..store.job_store import JobStore
 from .balance import EXACT, ZERO, Balance, Minimums, text_of
-from .entries import Entries, Entry, EntryType, key_of_unpaid_final
+from .entries import OPEN, Entries, Entry, EntryType, key_of_unpaid_final
 from .statement_rows import PayeeRange, StatementRow, StatementRows
 
 _OWN_OPEN_CHANGES = "origin = %s AND period = '' AND type = 'carried'"
@@ -38,7 +39,7 @@ def give_back(driver: Any, run: str) -> None:
     """Lets an abandoned period carry all that it has taken, and earn nothing. A released one has paid some of it."""
     job = "/".join(run.split("/")[:2])
     if has_books(driver, job) and StatementRows(driver, run).exist() and not release_note.read(driver, run).exists:
-        StatementWriter(driver, run, minimums=None, has_currency=False).write(earned=None)
+        StatementWriter(driver, run, minimums=None, has_currency=False, has_paid=lambda _: False).write(earned=None)
 
 
 def _run_of_chain(job: str) -> str:
@@ -48,13 +49,16 @@ def _run_of_chain(job: str) -> str:
 class StatementWriter:
     """It works in the driver's open transaction, on a page of payees at a time."""
 
-    def __init__(self, driver: Any, run: str, *, minimums: Minimums | None, has_currency: bool) -> None:
-        """Without `minimums`, the statement pays nobody."""
+    def __init__(
+        self, driver: Any, run: str, *, minimums: Minimums | None, has_currency: bool, has_paid: Callable[[str], bool]
+    ) -> None:
+        """Without `minimums`, the statement pays nobody. `has_paid` says whether the period has paid a payee."""
         kind, name, self._period = run.split("/", 2)
         self._driver = driver
         self._job = f"{kind}/{name}"
         self._minimums = minimums
         self._has_currency = has_currency
+        self._has_paid = has_paid
         self._rows = StatementRows(driver, run)
         self._entries = Entries(driver, self._job)
         self._zeros: dict[str | None, Decimal] = {}
@@ -104,8 +108,14 @@ class StatementWriter:
             payees = self._entries.narrow(PayeeRange(after), "origin", self._period)
             condition = f"origin = %s AND type IN ('correction', 'final') AND {payees.condition}"
             corrections = self._entries.read(condition, self._period, *payees.values)
-            self._entries.add([one.reversal(is_origin_released=self._is_released) for one in corrections])
+            self._entries.add([one.reversal(self._choose_taker(one)) for one in corrections])
             after = payees.last
+
+    def _choose_taker(self, correction: Entry) -> str:
+        """A later period's debt may not be deducted yet, so a transfer that is still to leave does not pay it back."""
+        if not correction.is_debt_elsewhere:
+            return self._period
+        return self._period if self._is_released and self._has_paid(correction.payee) else OPEN
 
     def _next_range(self, after: str) -> PayeeRange:
         payees = self._source.narrow(self._rows.narrow(PayeeRange(after)))

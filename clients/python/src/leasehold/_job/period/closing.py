@@ -1,6 +1,7 @@
 """What the transaction that completes a period adds to its seal: the statement, and the payees' accounts."""
 
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from ... import _messages as messages
@@ -20,7 +21,9 @@ def close_books(driver: Any, job: JobSpec, period: Period, plan: Plan) -> Plan:
     run, seal = job.run_of(period.name), plan.seal
     if job.minimums or statement.has_books(driver, job.label):
         minimums = job.minimums or Minimums({})
-        writer = statement.StatementWriter(driver, run, minimums=minimums, has_currency=plan.has_currency)
+        writer = statement.StatementWriter(
+            driver, run, minimums=minimums, has_currency=plan.has_currency, has_paid=partial(job.has_paid, driver, run)
+        )
         writer.write(SealedRows(driver, run, plan, period).listing_query())
         plan = replace(plan, has_statement=True)
         seal = SealedRows(driver, run, plan, period).digest_with_statement(seal)

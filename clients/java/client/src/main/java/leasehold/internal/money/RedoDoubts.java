@@ -43,6 +43,11 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
         return doubts;
     }
 
+    @Override
+    public boolean hasPaid(Connection connection, String run, String payee) throws SQLException {
+        return tables.readPaid(connection, run, payee) != null;
+    }
+
     private List<Reason> comparePayments(Connection connection, JobStore period, Plan plan) throws SQLException {
         var released = new ReleasedPeriod(connection, period, tables);
         String releasedSeal = released.readSeal();

@@ -97,10 +97,22 @@ final class StatementWriter {
         PayeeRange remaining = PayeeRange.ALL;
         while (remaining != null) {
             PayeeRange page = entries.narrow(connection, job, Selection.CORRECTIONS, period, remaining);
-            List<Entry> corrections = readEntries(Selection.CORRECTIONS, page);
-            addEntries(corrections.stream().map(correction -> correction.reversed(isReleased)).toList());
+            List<Entry> reversals = new ArrayList<>();
+            for (Entry correction : readEntries(Selection.CORRECTIONS, page)) {
+                reversals.add(correction.reversed(chooseTaker(correction)));
+            }
+            addEntries(reversals);
             remaining = page.rest();
         }
+    }
+
+    /** A later period's debt may not be deducted yet, so a transfer that is still to leave does not pay it back. */
+    private String chooseTaker(Entry correction) throws SQLException {
+        if (!correction.isDebtElsewhere()) {
+            return period;
+        }
+        boolean isPaid = isReleased && store.hooks().redoCheck().hasPaid(connection, store.run(), correction.payee());
+        return isPaid ? period : Entry.OPEN;
     }
 
     private PayeeRange firstPageOf(PayeeRange payees) throws SQLException {

@@ -34,13 +34,13 @@ public record Entry(String payee, String key, Type type, BigDecimal amount, Stri
         return "~final/" + period;
     }
 
-    /**
-     * Returns the opposite of this correction, which its origin normally takes. A debt that another period has taken
-     * may not be deducted yet, so an unreleased origin does not pay it back.
-     */
-    public Entry reversed(boolean isOriginReleased) {
-        boolean isDebtElsewhere = amount.signum() < 0 && !period.equals(OPEN) && !period.equals(origin);
-        String taker = isDebtElsewhere && !isOriginReleased ? OPEN : origin;
+    /** Tells whether this is a debt that a period other than its origin has taken. */
+    public boolean isDebtElsewhere() {
+        return amount.signum() < 0 && !period.equals(OPEN) && !period.equals(origin);
+    }
+
+    /** Returns the opposite of this correction, for that period to take. */
+    public Entry reversed(String taker) {
         return new Entry(payee, "~reversed/" + key, Type.REVERSAL, amount.negate(), origin, taker, "", "");
     }
 }

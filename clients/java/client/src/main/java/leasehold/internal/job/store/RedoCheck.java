@@ -9,4 +9,7 @@ import leasehold.internal.text.Reason;
 public interface RedoCheck {
     /** Returns the doubts about the plan's seal. There are none unless it is redone, or its job is new. */
     List<Reason> findDoubts(Connection connection, JobStore period, Plan plan) throws SQLException;
+
+    /** Tells whether the period has paid that payee, so that a redo sends nothing more. */
+    boolean hasPaid(Connection connection, String run, String payee) throws SQLException;
 }
