@@ -84,33 +84,39 @@ def test_random_order(check, seeded, job, number):
     check(random_steps(seeded, months=4), STACKS[number], sellers=60, search=SEARCHES[job])
 
 
+def open_with_one_seller(shop):
+    shop.open_shop("2026-06")
+    shop.app.query("INSERT INTO seller (id, name, account, rate, picture) VALUES (1, 'Seller', 'one', 1, '')")
+
+
+def sell(shop, day, amount):
+    shop.app.query("INSERT INTO sale (seller_id, amount, booked_at) VALUES (1, %s, %s)", amount, day)
+
+
+def call_on(shop, day):
+    shop.now = datetime.datetime.fromisoformat(f"{day}T00:00Z")
+    assert shop.fire_timer() is None
+
+
 @pytest.mark.parametrize("stack", STACKS[2:], ids=["django-shop", "spring-shop"])
 def test_weeks_become_months__and_the_last_weeks_balance_and_late_sale_are_paid(shop_on, stack):
-    def sell(day, amount):
-        shop.app.query("INSERT INTO sale (seller_id, amount, booked_at) VALUES (1, %s, %s)", amount, day)
-
-    def call_on(day):
-        shop.now = datetime.datetime.fromisoformat(f"{day}T00:00Z")
-        assert shop.fire_timer() is None
-
     with shop_on(stack) as shop:
-        shop.open_shop("2026-06")
-        shop.app.query("INSERT INTO seller (id, name, account, rate, picture) VALUES (1, 'Seller', 'one', 1, '')")
+        open_with_one_seller(shop)
         for day, amount in (("2026-05-28", 700), ("2026-06-15", 2000), ("2026-07-15", 2000)):
-            sell(day, amount)
+            sell(shop, day, amount)
         shop.change_calendar("week", "2026-W22")
-        call_on("2026-06-01")
+        call_on(shop, "2026-06-01")
         shop.change_calendar("month", "2026-06")
-        sell("2026-05-29", 50)
-        call_on("2026-07-01")
+        sell(shop, "2026-05-29", 50)
+        call_on(shop, "2026-07-01")
         (change,) = shop.ctl("stuck", "--problem", "late_change", "-o", "json").json
         shop.book_differences(change["subject"].rpartition("/")[2])
         Operator(shop, {}).follow(change, "dismiss").check(YES)
-        call_on("2026-08-01")
+        call_on(shop, "2026-08-01")
         for period in ("2026-06", "2026-07", "2026-W22"):
             shop.call("approve", period, shop.call("read_list", period)["seal"])
-        call_on("2026-08-02")
-        call_on("2026-08-03")
+        call_on(shop, "2026-08-02")
+        call_on(shop, "2026-08-03")
         assert sorted(float(payment["amount"]) for payment in shop.read_statement()) == [2050, 2700]
         assert shop.ctl("jobs", "settlement/send-royalties/2026-W22", "-o", "json").json[0]["outcome"] == "finished"
         assert shop.app.query("SELECT amount, carried FROM payout ORDER BY id") == [(0, 700), (2700, 0), (2050, 0)]
@@ -120,26 +126,21 @@ def test_weeks_become_months__and_the_last_weeks_balance_and_late_sale_are_paid(
 def test_months_become_weeks__and_the_days_between_are_reported_and_paid(shop_on, stack):
     """June ends on a Tuesday, and the week 28 begins on 6 July."""
 
-    def call_on(day):
-        shop.now = datetime.datetime.fromisoformat(f"{day}T00:00Z")
-        assert shop.fire_timer() is None
-
     with shop_on(stack) as shop:
-        shop.open_shop("2026-06")
-        shop.app.query("INSERT INTO seller (id, name, account, rate, picture) VALUES (1, 'Seller', 'one', 1, '')")
+        open_with_one_seller(shop)
         for day, amount in (("2026-06-15", 700), ("2026-07-02", 300), ("2026-07-08", 2000)):
-            shop.app.query("INSERT INTO sale (seller_id, amount, booked_at) VALUES (1, %s, %s)", amount, day)
-        call_on("2026-07-01")
+            sell(shop, day, amount)
+        call_on(shop, "2026-07-01")
         shop.change_calendar("week", "2026-W28")
         correction = ("--payee", "1", "--amount", "300", "--key", "gap", "--actor", "ann", "--reason", "1 to 5 July")
         shop.ctl("books", "correct", "settlement/royalties", *correction).check(YES)
-        call_on("2026-07-14")
+        call_on(shop, "2026-07-14")
         for period in ("2026-06", "2026-W28"):
             shop.call("approve", period, shop.call("read_list", period)["seal"])
-        call_on("2026-07-15")
+        call_on(shop, "2026-07-15")
         assert shop.read_statement() == []
 
         (gap,) = shop.ctl("stuck", "--problem", "late_change", "-o", "json").json
         Operator(shop, {}).follow(gap, "dismiss").check(YES)
-        call_on("2026-07-16")
+        call_on(shop, "2026-07-16")
         assert [float(payment["amount"]) for payment in shop.read_statement()] == [3000]
