@@ -12,6 +12,8 @@ from typing import Any, NamedTuple
 from .. import _messages as messages
 from .._basis import digest
 from .._db import sql
+from .._job.books.entries import Entries
+from .._job.books.statement import later_debtors
 from .._job.sealing.sealed_rows import Query
 from .._job.store import job_table, schema, shared_sql
 from .._job.store.job_store import JobStore
@@ -67,10 +69,9 @@ def find_debtors(driver: Any, run: str) -> Reason | None:
     """Describes whom a period's statement would pay without deducting what an earlier period has paid too much."""
     kind, name, _ = run.split("/", 2)
     job, mark = f"{kind}/{name}", sql.mark_of(driver)
-    entries = f"SELECT payee FROM {name_of('entry')} WHERE job = {mark} AND period = ''"
-    debts: list[Query] = [
-        (f"{entries} AND type IN ('difference', 'carried') AND substr(amount, 1, 1) = '-'", [job_table.key_of(job)])
-    ]
+    debts = [Entries(driver, job).open_debts()]
+    if later := later_debtors(driver, run):
+        debts.append(later)
     for comparison in _read_open(driver, job):
         if query := _query_of(driver, job, comparison.period):
             debts.append((f"{query[0]} AND difference < 0", query[1]))

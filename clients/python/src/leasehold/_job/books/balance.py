@@ -40,13 +40,17 @@ class Balance:
     earned: Decimal = ZERO
     handed_on: Decimal = ZERO
     """What a later period has taken over from this one, before this one was redone."""
+    owes_later: bool = False
+    """Whether a later period has taken a debt of the payee's, which no period has made up for yet."""
     is_final: bool = False
     """Whether an entry asks to pay the balance, even if it is below the minimum."""
 
     def split(self, minimum: Decimal | None) -> tuple[Decimal, Decimal]:
         """Returns what is paid, and what is carried. Without a minimum, the period pays nobody."""
         total = EXACT.add(EXACT.add(self.brought, self.corrections), self.earned)
-        if minimum is None or self.handed_on != 0:  # A later period may have paid what it took over, or deducted it.
+        if minimum is None or self.owes_later:
+            return ZERO, total
+        if self.handed_on != 0:  # A later period may have paid what it took over, or deducted it.
             return ZERO, total
         is_payable = total > 0 and (total >= minimum or self.is_final)
         return (total, ZERO) if is_payable else (ZERO, total)

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from ... import _backend
 from ..._db import sql
+from ..sealing.sealed_rows import Query
 from ..store import job_table, schema
 from .balance import text_of
 from .statement_rows import PayeeRange
@@ -73,6 +74,19 @@ class Entries:
     def narrow(self, payees: PayeeRange, column: str, period: str) -> PayeeRange:
         """Narrows the range by the entries that have the period as their `origin`, or as their `period`."""
         return payees.narrowed(self._driver, f"{self._table} WHERE job = %s AND {column} = %s", self._job, period)
+
+    def open_debts(self) -> Query:
+        """Returns a query for the payee of each open entry that takes back what a period has paid or carried."""
+        return self._debts("=", OPEN)
+
+    def debts_after(self, period: str) -> Query:
+        """Returns the same query for the entries that later periods have taken."""
+        return self._debts(">", period)
+
+    def _debts(self, comparison: str, period: str) -> Query:
+        mark = sql.mark_of(self._driver)
+        query = f"SELECT payee FROM {self._table} WHERE job = {mark} AND period {comparison} {mark}"
+        return f"{query} AND type IN ('difference', 'carried') AND substr(amount, 1, 1) = '-'", [self._job, period]
 
     def delete(self, condition: str, *values: object) -> None:
         sql.change(self._driver, f"DELETE FROM {self._table} WHERE job = %s AND {condition}", self._job, *values)

@@ -2,6 +2,7 @@
 
 The statements of a job form a chain, in the order in which they were first written. Each brings what the one before has
 carried. A redo keeps what its period has taken. If a later statement exists, a changed balance becomes a new entry.
+A redo cannot take a debt back from a later period, so it carries what it would pay that debtor.
 """
 
 import json
@@ -33,6 +34,19 @@ def read_last_period(driver: Any, job: str) -> str | None:
 def has_books(driver: Any, job: str) -> bool:
     """Once a job has an entry or a balance, each of its periods gets a statement, whatever its seal declares."""
     return read_last_period(driver, job) is not None or Entries(driver, job).has_any()
+
+
+def later_debtors(driver: Any, run: str) -> Query | None:
+    """Returns a query for the payees whose overpayment a later period has taken, and who still owe at the chain's end.
+
+    It returns None if the period is that end.
+    """
+    kind, name, period = run.split("/", 2)
+    job = f"{kind}/{name}"
+    last = read_last_period(driver, job)
+    if last in (None, period):
+        return None
+    return StatementRows(driver, f"{job}/{last}").owing_query(Entries(driver, job).debts_after(period))
 
 
 def give_back(driver: Any, run: str) -> None:
@@ -69,6 +83,7 @@ class StatementWriter:
         # A period that was released before the job had books takes over no balance, as if it had brought none.
         self._is_redo = last_period == self._period or self._is_released or self._rows.exist()
         self._has_successor = self._is_redo and last_period != self._period
+        self._later_debtors = later_debtors(driver, run) if self._has_successor else None
         self._last_period = last_period if self._has_successor else self._period
         source = run.replace("/", "/~former/", 1) if self._is_redo else f"{self._job}/{last_period or ''}"
         self._source = StatementRows(driver, source)
@@ -115,7 +130,10 @@ class StatementWriter:
         """A later period's debt may not be deducted yet, so a transfer that is still to leave does not pay it back."""
         if not correction.is_debt_elsewhere:
             return self._period
-        return self._period if self._is_released and self._has_paid(correction.payee) else OPEN
+        return self._period if self._is_paid(correction.payee) else OPEN
+
+    def _is_paid(self, payee: str) -> bool:
+        return self._is_released and self._has_paid(payee)
 
     def _next_range(self, after: str) -> PayeeRange:
         payees = self._source.narrow(self._rows.narrow(PayeeRange(after)))
@@ -124,12 +142,14 @@ class StatementWriter:
     def _write_range(self, payees: PayeeRange) -> None:
         stored = {row.payee: row for row in self._rows.read(payees.condition, *payees.values)}
         balances = self._read_balances(payees)
+        debtors = self._read_later_debtors(payees)
         changed_rows, changed_balances, unpaid_finals = [], [], []
         for payee in stored.keys() | balances.keys():
             row = stored.get(payee)
             balance = balances[payee]
             currency = payee.rpartition("/")[2] if self._has_currency else None
             balance.earned = Decimal(row.earned) if row else self._zero_of(currency)
+            balance.owes_later = payee in debtors and not self._is_paid(payee)
             paid, carried = balance.split(self._minimums.of_currency(currency) if self._minimums else None)
             if balance.is_final and carried > 0:
                 unpaid_finals.append(Entry(payee, key_of_unpaid_final(self._period), EntryType.FINAL, ZERO))
@@ -147,6 +167,13 @@ class StatementWriter:
         if self._has_successor:
             self._entries.delete(f"{_OWN_OPEN_CHANGES} AND {payees.condition}", self._period, *payees.values)
             self._entries.add(changed_balances)
+
+    def _read_later_debtors(self, payees: PayeeRange) -> set[str]:
+        if self._later_debtors is None:
+            return set()
+        text, parameters = self._later_debtors
+        query = f"SELECT payee FROM ({text}) debtors WHERE {payees.condition}"
+        return {payee for (payee,) in sql.texts(self._driver, query, *parameters, *payees.values)}
 
     def _read_balances(self, payees: PayeeRange) -> defaultdict[str, Balance]:
         """Returns all that the payees have in this period besides their earnings."""

@@ -63,6 +63,13 @@ class StatementRows:
         rows = f"{self._table} WHERE run = {sql.mark_of(self._driver)}"
         return f"SELECT payee AS sealed_payee, paid AS sealed_amount FROM {rows}", [self._run]
 
+    def owing_query(self, listing: Query) -> Query:
+        """Returns a query for those of the listed payees for whom the rows carry a debt."""
+        text, parameters = listing
+        own_row = f"{self._table} s WHERE s.run = {sql.mark_of(self._driver)} AND s.payee = listed.payee"
+        query = f"SELECT payee FROM ({text}) listed WHERE (SELECT substr(s.carried, 1, 1) FROM {own_row}) = '-'"
+        return query, [*parameters, self._run]
+
     def narrow(self, payees: PayeeRange) -> PayeeRange:
         return payees.narrowed(self._driver, f"{self._table} WHERE run = %s", self._run)
 

@@ -81,9 +81,18 @@ final class MemoryEntries extends EntryTable {
 
     @Override
     public Query openDebts(Connection connection, String job) throws SQLException {
-        List<List<String>> payees = entriesOf(job)
+        return debtsAmong(connection, entriesOf(job).filter(MemoryEntries::isOpen));
+    }
+
+    @Override
+    public Query debtsAfter(Connection connection, String job, String period) throws SQLException {
+        return debtsAmong(connection, entriesOf(job).filter(entry -> entry.period().compareTo(period) > 0));
+    }
+
+    private static Query debtsAmong(Connection connection, Stream<Entry> entries) throws SQLException {
+        List<List<String>> payees = entries
                 .filter(entry -> entry.type() == Type.DIFFERENCE || entry.type() == Type.CARRIED)
-                .filter(entry -> isOpen(entry) && entry.amount().signum() < 0)
+                .filter(entry -> entry.amount().signum() < 0)
                 .map(entry -> List.of(entry.payee()))
                 .toList();
         return ConstantQuery.of(connection, List.of("payee"), payees);

@@ -2,6 +2,7 @@ package leasehold;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -76,6 +77,18 @@ final class MemoryStatements extends StatementTable {
             }
         }
         return new Payees(paid.size(), paid.isEmpty() ? null : paid.first());
+    }
+
+    @Override
+    public Query owing(Connection connection, String run, Query listed, PayeeRange payees) throws SQLException {
+        List<List<String>> owing = new ArrayList<>();
+        for (List<String> payee : Dialect.query(connection, listed.sql(), listed.parameters())) {
+            Row row = find(connection, run, payee.get(0));
+            if (row != null && row.carried().startsWith("-")) {
+                owing.add(payee);
+            }
+        }
+        return ConstantQuery.of(connection, List.of("payee"), owing);
     }
 
     @Override

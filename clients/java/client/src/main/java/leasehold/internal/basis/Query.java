@@ -69,7 +69,7 @@ public record Query(String sql, Object[] parameters) {
     }
 
     /** Returns the parameters of a statement that has further ones behind this query. */
-    public Object[] parametersBefore(String... last) {
+    public Object[] parametersBefore(Object... last) {
         return Stream.concat(Stream.of(parameters), Stream.of(last)).toArray();
     }
 

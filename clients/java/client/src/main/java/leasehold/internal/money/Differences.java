@@ -6,9 +6,11 @@ import java.util.ArrayList;
 import java.util.List;
 import leasehold.internal.basis.Digests;
 import leasehold.internal.basis.Query;
+import leasehold.internal.job.books.StatementChain;
 import leasehold.internal.job.checks.Reporter;
 import leasehold.internal.job.store.BookTables;
 import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.PayeeRange;
 import leasehold.internal.job.store.Plan;
 import leasehold.internal.job.store.StatementTable;
 import leasehold.internal.text.Messages;
@@ -44,6 +46,11 @@ public record Differences(JobStore sealedJob, ReleasedTables tables, Reporter re
     Reason findDebtors(Connection connection, JobStore period) throws SQLException {
         BookTables books = period.hooks().bookTables();
         List<Query> debts = new ArrayList<>(List.of(books.entries().openDebts(connection, sealedJob.run())));
+        var chain = new StatementChain(connection, period);
+        Query later = chain.laterDebtors(connection, period.periodName(), PayeeRange.ALL);
+        if (later != null) {
+            debts.add(later);
+        }
         for (ComparisonRow row : ComparisonRow.readOpen(connection, sealedJob)) {
             Query overpaid = queryOf(connection, row.period(), true);
             if (overpaid != null) {

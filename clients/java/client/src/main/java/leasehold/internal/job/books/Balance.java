@@ -9,6 +9,8 @@ final class Balance {
     BigDecimal earned = BigDecimal.ZERO;
     /** A later period has taken this amount over from this one, before this one was redone. */
     BigDecimal handedOn = BigDecimal.ZERO;
+    /** This is set if a later period has taken a debt of the payee's, which no period has made up for yet. */
+    boolean owesLater;
     /** This is set if an entry asks to pay the balance even below the minimum. */
     boolean isFinal;
 
@@ -21,7 +23,7 @@ final class Balance {
         if (handedOn.signum() != 0) { // The later period may have paid what it took over, or deducted it.
             return false;
         }
-        return total().signum() > 0 && (isFinal || total().compareTo(minimum) >= 0);
+        return !owesLater && total().signum() > 0 && (isFinal || total().compareTo(minimum) >= 0);
     }
 
     boolean hasOnlyEarnings() {

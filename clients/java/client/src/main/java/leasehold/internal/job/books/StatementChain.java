@@ -3,8 +3,11 @@ package leasehold.internal.job.books;
 import java.sql.Connection;
 import java.sql.SQLException;
 import leasehold.NotCommittedException;
+import leasehold.internal.basis.Query;
+import leasehold.internal.job.store.BookTables;
 import leasehold.internal.job.store.JobRow;
 import leasehold.internal.job.store.JobStore;
+import leasehold.internal.job.store.PayeeRange;
 import leasehold.internal.job.store.RowState;
 import leasehold.internal.job.store.StoredJson;
 import leasehold.internal.link.Wire;
@@ -32,6 +35,19 @@ public final class StatementChain {
     /** Returns null before the job's first statement. */
     public String lastPeriod() {
         return StoredJson.positionOf(row).path("last").textValue();
+    }
+
+    /**
+     * Returns a query for the payees whose overpayment a later period has taken, and who still owe at the chain's end.
+     * It returns null if the period is that end.
+     */
+    public Query laterDebtors(Connection connection, String period, PayeeRange payees) throws SQLException {
+        if (lastPeriod() == null || lastPeriod().equals(period)) {
+            return null;
+        }
+        BookTables books = store.hooks().bookTables();
+        Query debts = books.entries().debtsAfter(connection, job, period);
+        return books.statements().owing(connection, job + "/" + lastPeriod(), debts, payees);
     }
 
     /** Returns how many statements had been written when the row was read, including those of redos. */

@@ -10,8 +10,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import leasehold.internal.basis.Query;
+import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.job.seal.Minimums;
 import leasehold.internal.job.store.BookTables;
 import leasehold.internal.job.store.Entry;
@@ -27,7 +30,8 @@ import leasehold.internal.job.store.StatementTable.Row;
  * sum into paid and carried.
  *
  * <p>Each statement brings what the one before it in the {@link StatementChain} has carried. A redo keeps what its
- * period has taken. If a later statement exists, a changed balance becomes a new entry.
+ * period has taken. If a later statement exists, a changed balance becomes a new entry. A redo cannot take a debt back
+ * from a later period, so it carries what it would pay that debtor.
  */
 final class StatementWriter {
     private final Connection connection;
@@ -111,8 +115,11 @@ final class StatementWriter {
         if (!correction.isDebtElsewhere()) {
             return period;
         }
-        boolean isPaid = isReleased && store.hooks().redoCheck().hasPaid(connection, store.run(), correction.payee());
-        return isPaid ? period : Entry.OPEN;
+        return isPaid(correction.payee()) ? period : Entry.OPEN;
+    }
+
+    private boolean isPaid(String payee) throws SQLException {
+        return isReleased && store.hooks().redoCheck().hasPaid(connection, store.run(), payee);
     }
 
     private PayeeRange firstPageOf(PayeeRange payees) throws SQLException {
@@ -128,6 +135,7 @@ final class StatementWriter {
             earnings.put(row.payee(), row.earned());
             balances.putIfAbsent(row.payee(), new Balance());
         }
+        Set<String> debtors = readLaterDebtors(payees);
         List<Row> changedRows = new ArrayList<>();
         List<Entry> changedBalances = new ArrayList<>();
         List<Entry> unpaidFinals = new ArrayList<>();
@@ -136,6 +144,7 @@ final class StatementWriter {
             String earned = earnings.get(payee);
             String currency = hasCurrency ? payee.substring(payee.lastIndexOf('/') + 1) : "";
             balance.earned = earned == null ? zeroOf(currency) : new BigDecimal(earned);
+            balance.owesLater = debtors.contains(payee) && !isPaid(payee);
             boolean isPayable = minimums != null && balance.isPayable(minimums.ofCurrency(currency));
             BigDecimal paid = isPayable ? balance.total() : BigDecimal.ZERO;
             BigDecimal carried = isPayable ? BigDecimal.ZERO : balance.total();
@@ -163,6 +172,15 @@ final class StatementWriter {
 
     private Entry changeOf(String payee, BigDecimal amount) {
         return new Entry(payee, "~carried/" + chain.writes(), Entry.Type.CARRIED, amount, period, Entry.OPEN, "", "");
+    }
+
+    private Set<String> readLaterDebtors(PayeeRange payees) throws SQLException {
+        Query debtors = hasSuccessor ? chain.laterDebtors(connection, period, payees) : null;
+        if (debtors == null) {
+            return Set.of();
+        }
+        List<List<String>> rows = Dialect.query(connection, debtors.sql(), debtors.parameters());
+        return rows.stream().map(row -> row.get(0)).collect(Collectors.toSet());
     }
 
     /** Returns all that the payees have in this period besides their earnings. */

@@ -14,6 +14,8 @@ import leasehold.internal.jdbc.Inserts;
 public class EntryTable {
     private static final String COLUMNS = "payee, entry_key, type, amount, origin, period, reason, author";
     private static final String OF_JOB = " FROM leasehold_entry WHERE job = ?";
+    private static final String DEBTS =
+            "SELECT payee" + OF_JOB + " AND type IN ('difference', 'carried') AND substr(amount, 1, 1) = '-'";
     private static final int ROWS_PER_INSERT = 500;
 
     /** Which entries of a period are meant. */
@@ -93,8 +95,12 @@ public class EntryTable {
 
     /** Returns a query for the payee of each open entry that takes back what a period has paid or carried. */
     public Query openDebts(Connection connection, String job) throws SQLException {
-        String isDebt = "type IN ('difference', 'carried') AND substr(amount, 1, 1) = '-'";
-        return new Query("SELECT payee" + OF_JOB + " AND period = '' AND " + isDebt, new Object[] {job});
+        return new Query(DEBTS + " AND period = ''", new Object[] {job});
+    }
+
+    /** Returns the same query for the entries that later periods have taken. */
+    public Query debtsAfter(Connection connection, String job, String period) throws SQLException {
+        return new Query(DEBTS + " AND period > ?", new Object[] {job, period});
     }
 
     private static List<Entry> select(Connection connection, String rows, Object... values) throws SQLException {

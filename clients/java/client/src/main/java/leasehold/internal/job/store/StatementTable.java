@@ -71,6 +71,14 @@ public class StatementTable {
         return new Payees(Long.parseLong(found.get(0)), found.get(1));
     }
 
+    /** Returns a query for those of the listed payees in the range for whom the period carries a debt. */
+    public Query owing(Connection connection, String run, Query listed, PayeeRange payees) throws SQLException {
+        String sign = "SELECT substr(s.carried, 1, 1) FROM leasehold_statement s "
+                + "WHERE s.run = ? AND s.payee = entries.payee";
+        String query = "SELECT payee FROM (" + listed.sql() + ") entries WHERE (" + sign + ") = '-'";
+        return new Query(query + payees.condition(), listed.parametersBefore(payees.parametersAfter(run)));
+    }
+
     /** Gives each payee of a sealed list a row that pays what was earned. Most rows need no further write. */
     public void insertEarned(Connection connection, String run, Query earned) throws SQLException {
         String values = "?, sealed_payee, '0', '0', sealed_amount, sealed_amount, '0'";
