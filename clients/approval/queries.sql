@@ -106,7 +106,8 @@ REPLACE(REPLACE(detail, 'TransferRefusedException: ', ''), 'TransferRefused: ', 
 
 -- records:
 SELECT CAST(payee AS {text}) {exactly} AS payee, 0 AS due,
-       CASE WHEN receipt = '~file' THEN 'unexported'
+       CASE WHEN verdict = 'restored' THEN 'undecided'
+            WHEN receipt = '~file' THEN 'unexported'
             WHEN state IN ('sent', 'confirmed') AND verdict = 'paid_elsewhere' THEN 'by_hand'
             WHEN state IN ('sent', 'confirmed') THEN 'paid'
             WHEN state = 'begun' THEN 'on_its_way'

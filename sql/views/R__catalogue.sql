@@ -160,6 +160,7 @@ CREATE OR REPLACE VIEW lease.finding_types (code, choices, forbids) AS VALUES
   ('differences', '{see_differences,book_differences,corrected_elsewhere}'::text[], NULL::text[]),
   ('pays_debtor', '{redo_with_debts,deduct_later}'::text[], NULL::text[]),
   ('account_changed', NULL::text[], NULL::text[]),
+  ('currency_moved', NULL::text[], NULL::text[]),
   ('paid_marks_lost', '{marks_restored}'::text[], NULL::text[]),
   ('unsendable', NULL::text[], NULL::text[]),
   ('sent_by_earlier_code', '{see_history,rest_paid}'::text[], NULL::text[]),

@@ -187,8 +187,8 @@ CREATE OR REPLACE VIEW lease.dead_transfers AS
               THEN (SELECT lease.finding_in(e.error) = 'amount_negative' FROM lease.errors e
                      WHERE e.lease = l.lease AND e.kind = l.kind ORDER BY e.number DESC LIMIT 1) END IS TRUE AS is_negative,
          (SELECT p.is_stopped FROM lease.transfer_payment p WHERE p.lease = l.lease AND p.kind = l.kind) IS TRUE AS is_stopped,
-         (SELECT lease.finding_in(e.error) = 'account_changed' FROM lease.errors e
-           WHERE e.lease = l.lease AND e.kind = l.kind ORDER BY e.number DESC LIMIT 1) IS TRUE AS has_other_account
+         (SELECT lease.finding_in(e.error) FROM lease.errors e
+           WHERE e.lease = l.lease AND e.kind = l.kind ORDER BY e.number DESC LIMIT 1) AS finding
     FROM lease.lease l
    WHERE l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NOT NULL;
 COMMENT ON VIEW lease.dead_transfers IS 'The transfers that wait for an operator: refused, returned or undecided.';

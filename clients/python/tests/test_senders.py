@@ -243,7 +243,20 @@ def test_payment_in_another_currency_that_is_uncertain__is_not_called_sent(payro
     payroll.release()
     payroll.send()
     of_dollars = "SELECT detail FROM leasehold_test_transfer WHERE payee = 'ann/USD'"
-    assert payroll.query(of_dollars)[0][0].endswith(f": perhaps {text} KRW was sent")
+    assert payroll.query(of_dollars)[0][0].endswith(f": perhaps {text} KRW was sent [currency_moved]")
+
+
+@pytest.mark.parametrize(("verdict", "state"), [(None, "sent"), ("restored", "refused")])
+def test_transfer_that_waits_for_a_file__is_no_payment_in_the_other_currency(payroll, verdict, state):
+    payroll.seal("ann 70", currency="currency")
+    payroll.release()
+    payroll.send()
+    payroll.query("UPDATE leasehold_test_transfer SET receipt = '~file', verdict = %s", verdict)
+    payroll.start_over()
+    payroll.seal("ann 5 currency=USD", currency="currency")
+    payroll.release()
+    payroll.send()
+    assert payroll.query("SELECT state FROM leasehold_test_transfer WHERE payee = 'ann/USD'") == [[state]]
 
 
 def test_payee_who_was_paid_in_another_currency__is_not_paid_even_after_a_restore(released):
@@ -253,9 +266,9 @@ def test_payee_who_was_paid_in_another_currency__is_not_paid_even_after_a_restor
     released.release()
     released.send()
     of_dollars = "SELECT state, detail FROM leasehold_test_transfer WHERE payee = 'ann/USD'"
-    assert released.query(of_dollars) == [
-        ["refused", "not sent, because a redo may have moved paid money into it: 70 was sent"]
-    ]
+    reason = "not sent, because a redo may have moved paid money into it: 70 was sent [currency_moved]"
+    assert released.query(of_dollars) == [["refused", reason]]
+    assert released.kit.lease("transfers", f"{REFERENCE}/USD").reason == reason
     released.query("UPDATE leasehold_test_transfer SET state = 'begun' WHERE payee = 'ann/USD'")
     released.kit.retry("transfers", f"{REFERENCE}/USD")
     for _ in range(2):

@@ -261,7 +261,8 @@ class EarningsSearch:
         return is_wanted and "start-over" in problem["choices"][0]["command"]
 
     def _retry(self, problem):
-        self.follow(problem, "retry").check(YES)
+        """No redo of this search moves money between currencies, so such a transfer goes into the next month."""
+        self.follow(problem, "--amount" if problem["code"] == "currency_moved" else "retry").check(YES)
 
     def _book_and_dismiss(self, month, problems):
         self._book_corrections(month)

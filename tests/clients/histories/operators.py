@@ -11,7 +11,6 @@ RUN, RELEASE = "settlement/pay/2026-06", "settlement/send/2026-06"
 PREFIX = f"transfers/{RUN}/"
 COMMAND_STOPS = {"a cancel", "a dismissal"}
 NOT_SENT = "the verdict that it was not sent"
-MOVED = "may have moved paid money"
 
 
 def in_parallel(act, things):
@@ -201,7 +200,7 @@ class Operator:
         problem = self.listed[account.key]
         if problem["problem"] == "transfer_undecided":
             self.verdict(account)
-        elif "leasectl retry" in str(problem["choices"]) and not self._has_moved(account):
+        elif "leasectl retry" in str(problem["choices"]) and problem["code"] != "currency_moved":
             self.retry(account)
         else:
             self.by_hand(account)
@@ -228,7 +227,3 @@ class Operator:
         reversals = self.deployment.app.query("SELECT 1 FROM ledger WHERE account = %s AND amount < 0", account.key)
         number = int(account.payments[-1].reference.partition("/payment-")[2] or 1)
         return account.payments[-1] if len(reversals) < number else None
-
-    def _has_moved(self, account):
-        (row,) = self.deployment.ctl("transfer", "ls", PREFIX + account.key, "-o", "json").check(YES).json
-        return MOVED in row.get("detail", "")

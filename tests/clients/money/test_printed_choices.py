@@ -164,10 +164,19 @@ def redo_with_another_amount(month):
     assert month.release() == "finished"
 
 
+def redo_in_another_currency(month):
+    send(month)
+    month.await_counts(sent=1)
+    month.redo({"ann": 2}, currency="status")
+    assert month.release() == "finished"
+    eventually(lambda: [one["code"] for one in month.problems("transfer_refused")] == ["currency_moved"], 60, every=0.2)
+
+
 def test_transfers(month):
     month.payer.work(month.kind, "no")
     run_each_choice(month, functools.partial(send, fate="refused"), "transfer_refused")
     run_each_choice(month, functools.partial(send, amount=-1), "transfer_refused")
+    run_each_choice(month, redo_in_another_currency, "transfer_refused")
     run_each_choice(month, functools.partial(send, fate="unanswered"), "transfer_undecided")
     run_each_choice(month, functools.partial(give_back, receipt="another"), "transfer_undecided")
     run_each_choice(month, give_back, "transfer_returned")

@@ -198,7 +198,7 @@ class HeldTransfer:
         """Returns the amount and the currency of a payment that a redo may have moved into this transfer."""
         for key in names.keys_in_other_currencies(self.key, currency, self.release_note):
             other = transfers.read(self._seal, key)
-            if other.row is None or other.row.state not in PAID + PERHAPS_PAID:
+            if other.row is None or other.row.state not in PAID + PERHAPS_PAID or other.row.waits_for_file:
                 continue
             paid = Decimal(other.row.amount)
             other_currency = names.currency_after(key, names.payee_of(self.key, currency))

@@ -87,6 +87,7 @@ class TransferTables:
             insert = f"INSERT INTO {self._records} (run, payee, {', '.join(values)}) VALUES (%s, %s, {marks})"
             self._execute(insert, key, *values.values())
             return True
+        # An export changes other columns, and neither the state nor the fence.
         changed = {name: value for name, value in values.items() if getattr(row, name) != getattr(last, name)}
         if not changed:
             return True

@@ -240,6 +240,8 @@ class TransferAttempt:
     def _reason_of(self, end: End) -> str:
         if end.state is State.REFUSED and end.row and Decimal(end.row.amount) < 0:
             return messages.AMOUNT_NEGATIVE()
+        if end.state is State.REFUSED and self._held.facts.paid_in_other_currency:
+            return messages.CURRENCY_MOVED(self._held.facts.paid_in_other_currency)
         verdict = end.row.verdict if end.row else None
         if end.state is State.REFUSED and verdict == OTHER_ACCOUNT:
             return messages.ACCOUNT_CHANGED()

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from .states import PAID, State, Verdict
+from .transfer import UNEXPORTED
 
 NOTICE_ID_CHARACTERS = 200
 RECEIPT_CHARACTERS = 500
@@ -12,6 +13,8 @@ STOPPED = "stopped"
 """The `verdict` of a transfer that an operator has stopped before its release."""
 OTHER_ACCOUNT = "other_account"
 """The `verdict` while a person has not confirmed the record's `account`."""
+RESTORED = "restored"
+"""The `verdict` while a person has not said whether an export that a restore has lost had listed the transfer."""
 
 
 class TransferRow(NamedTuple):
@@ -47,6 +50,11 @@ class TransferRow(NamedTuple):
     @property
     def has_verdict_on_account(self) -> bool:
         return self.verdict in (OTHER_ACCOUNT, Verdict.NEW_ACCOUNT.value)
+
+    @property
+    def waits_for_file(self) -> bool:
+        """Whether no export has listed it. The export takes the amount that is due by then."""
+        return self.receipt == UNEXPORTED and self.verdict != RESTORED
 
     def is_paid_with(self, notice_id: str) -> bool:
         """Whether a notice with that id is about the present payment."""

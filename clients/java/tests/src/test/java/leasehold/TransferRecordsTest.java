@@ -13,10 +13,14 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.math.BigDecimal;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.List;
 import java.util.stream.Stream;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.TransferRow;
+import leasehold.internal.money.TransferTables;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -262,8 +266,33 @@ class TransferRecordsTest extends TransferFixture {
         payroll.send();
         payroll.startOver();
         release("ann 5 currency=USD", "per", "currency");
-        payroll.send();
+        assertContains("[currency_moved]", attempt(paying("r-2")));
         assertContains("may have moved paid money into it: 70.00 was sent", recorded("detail"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({", sent", "restored, refused"})
+    void aTransferThatWaitsForAFileIsNoPaymentInTheOtherCurrency(String verdict, String state) {
+        release("ann 70", "per", "currency");
+        payroll.send(Sender.forBatchFiles());
+        payroll.query("UPDATE leasehold_transfer SET verdict = ?", verdict);
+        payroll.startOver();
+        release("ann 5 currency=USD", "per", "currency");
+        payroll.send();
+        assertEquals(List.of(state), payroll.query("SELECT state FROM leasehold_transfer WHERE payee = 'ann/USD'"));
+    }
+
+    @Test
+    void aSenderThatHasReadTheRecordBeforeAnExportDoesNotUndoIt() throws SQLException {
+        release("ann 70");
+        payroll.send(Sender.forBatchFiles());
+        var tables = new TransferTables();
+        try (Connection connection = Payroll.DATABASE.getConnection()) {
+            TransferRow read = tables.read(connection, RUN, "", "ann").row();
+            payroll.query("UPDATE leasehold_transfer SET receipt = 'first file', verdict = 'file'");
+            assertTrue(tables.write(connection, RUN, "ann", read, read.takenOverBy(read.fence() + 1)));
+        }
+        assertEquals(List.of("first file file"), payroll.query("SELECT receipt, verdict FROM leasehold_transfer"));
     }
 
     @ParameterizedTest

@@ -131,6 +131,8 @@ public final class TransferAttempt {
             delayS = backoff(1, row.failures() - 1, DELAY_MAX_S);
         } else if (step.end() == TransferState.REFUSED && new BigDecimal(row.amount()).signum() < 0) {
             reason = Messages.AMOUNT_NEGATIVE.of();
+        } else if (step.end() == TransferState.REFUSED && decision.facts().paidInOtherCurrency() != null) {
+            reason = Messages.CURRENCY_MOVED.of(decision.facts().paidInOtherCurrency());
         } else if (step.end() == TransferState.REFUSED && TransferRow.OTHER_ACCOUNT.equals(row.verdict())) {
             reason = Messages.ACCOUNT_CHANGED.of();
         } else if (step.end() == TransferState.DROPPED && isStopped) {

@@ -25,10 +25,17 @@ public record TransferRow(TransferState state, String amount, long fence, int ke
     static final String OTHER_ACCOUNT = "other_account";
     /** An operator has confirmed the account in the record. */
     static final String NEW_ACCOUNT = "new_account";
+    /** No person has said yet whether an export that a restore has lost had listed the transfer. */
+    static final String RESTORED = "restored";
     static final int NOTICE_ID_CHARACTERS = 200;
     /** This row stands for a transfer that has no record yet. */
     static final TransferRow NONE =
             new TransferRow(TransferState.UNSENT, "0", 0, 0, 0, 0, null, null, null, 1, null, null, Stamp.UNKNOWN);
+
+    /** Tells whether no export has listed it. The export takes the amount that is due by then. */
+    boolean waitsForFile() {
+        return UNEXPORTED.equals(receipt) && !RESTORED.equals(verdict);
+    }
 
     TransferRow withState(TransferState newState) {
         return new TransferRow(newState, amount, fence, keyNumber, sends, failures, receipt, detail,
@@ -41,7 +48,7 @@ public record TransferRow(TransferState state, String amount, long fence, int ke
     }
 
     /** Returns the row as the attempt with this fence writes it. */
-    TransferRow takenOverBy(long newFence) {
+    public TransferRow takenOverBy(long newFence) {
         return new TransferRow(state, amount, newFence, keyNumber, sends, failures, receipt, detail,
                 currency, payment, keyedAt, verdict, stamp);
     }

@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import leasehold.internal.basis.Query;
@@ -170,18 +171,33 @@ public class TransferTables {
         if (row.equals(last)) {
             return true;
         }
+        if (last != null) {
+            return update(connection, run, payee, last, row);
+        }
         List<Object> values = new ArrayList<>(valuesOf(row));
         Collections.addAll(values, run, payee);
-        String sql;
-        if (last == null) {
-            sql = "INSERT INTO leasehold_transfer (" + String.join(", ", FIELDS) + ", run, payee) VALUES (?, ?"
-                    + ", ?".repeat(FIELDS.size()) + ")";
-        } else {
-            sql = "UPDATE leasehold_transfer SET " + String.join(" = ?, ", FIELDS)
-                    + " = ? WHERE run = ? AND payee = ? AND fence = ? AND state = ?";
-            Collections.addAll(values, last.fence(), last.state().text());
+        String insert = "INSERT INTO leasehold_transfer (" + String.join(", ", FIELDS) + ", run, payee) VALUES (?, ?"
+                + ", ?".repeat(FIELDS.size()) + ")";
+        return JobTable.changeOneRow(connection, insert, values.toArray());
+    }
+
+    /** Writes only the columns that differ, because an export changes others without changing the state or the fence. */
+    private static boolean update(Connection connection, String run, String payee, TransferRow last, TransferRow row)
+            throws SQLException {
+        List<Object> before = valuesOf(last);
+        List<Object> after = valuesOf(row);
+        List<String> assignments = new ArrayList<>();
+        List<Object> values = new ArrayList<>();
+        for (int field = 0; field < FIELDS.size(); field++) {
+            if (!Objects.equals(before.get(field), after.get(field))) {
+                assignments.add(FIELDS.get(field) + " = ?");
+                values.add(after.get(field));
+            }
         }
-        return JobTable.changeOneRow(connection, sql, values.toArray());
+        Collections.addAll(values, run, payee, last.fence(), last.state().text());
+        String update = "UPDATE leasehold_transfer SET " + String.join(", ", assignments)
+                + " WHERE run = ? AND payee = ? AND fence = ? AND state = ?";
+        return JobTable.changeOneRow(connection, update, values.toArray());
     }
 
     /** Keeps the facts of the record's present payment, before the record goes on with the next one. */
