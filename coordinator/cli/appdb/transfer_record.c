@@ -387,8 +387,7 @@ bool transfer_record_read_many(struct app_db *db, const char *const *references,
     return is_ok;
 }
 
-bool transfer_record_append_request(struct app_db *db, const char *reference, const struct transfer_record *record,
-                                    json_t *requests, struct error *error) {
+void transfer_record_add_request(const char *reference, const struct transfer_record *record, json_t *requests) {
     struct buf payload = BUF_INIT;
     transfer_record_append_payload(record, &payload);
     json_t *request = json_build_array();
@@ -396,6 +395,11 @@ bool transfer_record_append_request(struct app_db *db, const char *reference, co
     json_build_add_text(request, buf_text(&payload));
     json_build_add(requests, request);
     buf_release(&payload);
+}
+
+bool transfer_record_append_request(struct app_db *db, const char *reference, const struct transfer_record *record,
+                                    json_t *requests, struct error *error) {
+    transfer_record_add_request(reference, record, requests);
     return require_due(db, reference, record, error);
 }
 
@@ -499,11 +503,4 @@ bool transfer_record_skip_unbooked_return(struct app_db *db, const char *referen
                                    &(struct app_reader){keep_next_payment, record}, error);
     buf_release(&run);
     return is_ok || strcmp(error->code, "42P01") == 0; /* The application has had no return. */
-}
-
-bool transfer_record_doubt_unexported(struct app_db *db, bool *ret_has_any, struct error *error) {
-    bool is_ok = app_job_query(db, cli_query("appdb/transfer_unexported"), NULL, 0,
-                               &(struct app_reader){app_db_note_row, ret_has_any}, error) &&
-                 (!*ret_has_any || query_record(db, "appdb/transfer_doubt_unexported", NULL, 0, NULL, error));
-    return is_ok || strcmp(error->code, "42P01") == 0; /* The application sends no transfers. */
 }

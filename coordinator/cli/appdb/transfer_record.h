@@ -103,6 +103,8 @@ bool transfer_record_append_request(struct app_db *db, const char *reference, co
                                     json_t *requests, struct error *error) MUST_USE;
 bool transfer_record_write_requests(struct app_db *db, const char *kind, json_t *requests, struct error *error)
     MUST_USE;
+/* As transfer_record_append_request, for a record whose `due` is known. */
+void transfer_record_add_request(const char *reference, const struct transfer_record *record, json_t *requests);
 /* Adds the record to a list that starts empty, and writes the list. */
 bool transfer_record_append_row(const char *reference, const struct transfer_record *record, const char *sends,
                                 json_t *rows, struct error *error) MUST_USE;
@@ -118,8 +120,5 @@ bool transfer_record_doubt_undated(struct app_db *db, struct error *error) MUST_
  * return before it. It writes nothing. */
 bool transfer_record_skip_unbooked_return(struct app_db *db, const char *reference, struct transfer_record *record,
                                           struct error *error) MUST_USE;
-/* Puts the transfers that wait for a batch file into the file `restored`, because a lost export may have listed them.
- */
-bool transfer_record_doubt_unexported(struct app_db *db, bool *ret_has_any, struct error *error) MUST_USE;
 
 #endif

@@ -6,6 +6,7 @@
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/appdb/transfer_record.h"
 #include "coordinator/cli/books/books.h"
+#include "coordinator/cli/books/lost_export.h"
 #include "coordinator/cli/cli_query.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/messages/word.h"
@@ -79,17 +80,21 @@ static bool require_workers_done(struct export *export) {
     return is_ok;
 }
 
-static bool accept_account(struct export *export, const char *key) {
+static bool read_who(struct export *export, struct buf *who) {
     const char *actor, *reason;
-    if (!has_accounts(export))
-        return error_set(&export->error, ERROR_REJECT, "usage", "the seal of %s declares no accounts", export->run);
     if (!word_check_who(&export->cli->arguments, &export->error) ||
         !word_read_who(&export->cli->arguments, &actor, &reason, &export->error))
         return false;
+    buf_appendf(who, "%s: %s", actor, reason);
+    return true;
+}
+
+static bool accept_account(struct export *export, const char *key) {
+    if (!has_accounts(export))
+        return error_set(&export->error, ERROR_REJECT, "usage", "the seal of %s declares no accounts", export->run);
     struct buf currency = BUF_INIT, payee = BUF_INIT, who = BUF_INIT;
-    bool is_ok = books_check_payee(export->books, key, &currency, &export->error);
+    bool is_ok = read_who(export, &who) && books_check_payee(export->books, key, &currency, &export->error);
     buf_append(&payee, key, strlen(key) - (currency.size > 0 ? currency.size + 1 : 0));
-    buf_appendf(&who, "%s: %s", actor, reason);
     const char *const parameters[] = {export->run, key, buf_text(&payee), buf_text(&who)};
     is_ok = is_ok && execute(export, cli_query("books/export_new_account"), parameters, 4);
     buf_release(&currency);
@@ -107,6 +112,54 @@ static bool take(struct export *export, const char *file) {
                 has_accounts(export) ? cli_query("books/export_same_account") : "");
     bool is_ok = execute(export, buf_text(&sql), parameters, 4);
     buf_release(&sql);
+    return is_ok;
+}
+
+struct changed_page {
+    const struct export *export;
+    json_t *requests;
+    struct buf last; /* the payee of its last row */
+};
+
+static void keep_changed(void *context, const struct app_row *row) {
+    enum { PAYEE, DUE, CURRENCY };
+    struct changed_page *page = context;
+    struct transfer_record record = {0};
+    struct buf reference = BUF_INIT;
+    buf_appendf(&reference, "%s/%s", page->export->run, row->values[PAYEE]);
+    buf_append_text(&record.seal, document_text(page->export->plan, "seal"));
+    buf_append_text(&record.due, row->values[DUE]);
+    buf_append_text(&record.currency, row->values[CURRENCY] != NULL ? row->values[CURRENCY] : "");
+    transfer_record_add_request(buf_text(&reference), &record, page->requests);
+    buf_reset(&page->last);
+    buf_append_text(&page->last, row->values[PAYEE]);
+    buf_release(&reference);
+    transfer_record_release(&record);
+}
+
+/* A Sender reports each amount that changes here, so that the coordinator has it after a restore. */
+static bool take_due_amounts(struct export *export) {
+    struct app_db *db = export->books->db;
+    const char *seal = document_text(export->plan, "seal");
+    struct changed_page page = {.export = export, .requests = json_build_array()};
+    struct buf after = BUF_INIT;
+    bool is_ok = true;
+    while (is_ok) {
+        is_ok = app_job_query(db, cli_query("books/export_changed"),
+                              (const char *const[]){export->run, seal, buf_text(&after)}, 3,
+                              &(struct app_reader){keep_changed, &page}, &export->error);
+        if (!is_ok || json_array_size(page.requests) == 0)
+            break;
+        const char *const range[] = {export->run, seal, buf_text(&after), buf_text(&page.last)};
+        is_ok = app_job_query(db, cli_query("books/export_take_due"), range, 4, NULL, &export->error) &&
+                transfer_record_write_requests(db, buf_text(&export->kind), page.requests, &export->error);
+        json_array_clear(page.requests);
+        buf_reset(&after);
+        buf_append_text(&after, buf_text(&page.last));
+    }
+    json_decref(page.requests);
+    buf_release(&page.last);
+    buf_release(&after);
     return is_ok;
 }
 
@@ -153,6 +206,11 @@ static bool note_rest(struct export *export) {
                  "left out because they have no account or it has changed "
                  "since the approval:%s. Once a payee has confirmed it, export again with --new-account PAYEE",
                  left.data);
+    json_t *questions = json_build_array();
+    is_ok = is_ok && lost_export_read_questions(export->books->db, export->run, questions, &export->error);
+    if (json_array_size(questions) > 0)
+        cli_note(export->cli, "%s", json_string_value(json_array_get(questions, 0)));
+    json_decref(questions);
     buf_release(&left);
     buf_release(&unpaid);
     return is_ok;
@@ -167,7 +225,7 @@ static bool make_file(struct export *export, size_t *ret_count) {
     bool is_ok = books_read_released(export->books, &export->plan, &export->error) && find_kind(export) &&
                  books_require_live_outbox(export->books->db, buf_text(&export->kind), &export->error) &&
                  require_workers_done(export) && (confirmed == NULL || accept_account(export, confirmed)) &&
-                 take(export, file) &&
+                 take_due_amounts(export) && take(export, file) &&
                  books_read_text(export->books->db, "books/export_first", (const char *const[]){export->run, file}, 2,
                                  &first, &export->error);
     if (is_ok && first.size > 0) {
@@ -179,10 +237,49 @@ static bool make_file(struct export *export, size_t *ret_count) {
     return is_ok && note_rest(export);
 }
 
+static bool has_lost_export(struct export *export, bool *ret_has_any) {
+    json_t *questions = json_build_array();
+    bool is_ok = lost_export_read_questions(export->books->db, export->run, questions, &export->error);
+    *ret_has_any = json_array_size(questions) > 0;
+    json_decref(questions);
+    return is_ok;
+}
+
+/* Until the period is released, nothing shows which amounts a lost redo has changed. */
+static enum cli_exit answer_for_lost_export(struct export *export, bool is_sent) {
+    struct cli *cli = export->cli;
+    struct buf who = BUF_INIT;
+    bool had_any = false, has_rest = false;
+    bool is_ok = read_who(export, &who) && has_lost_export(export, &had_any) &&
+                 (!is_sent || books_read_released(export->books, &export->plan, &export->error));
+    const struct lost_export_answer answer = {.run = export->run, .is_sent = is_sent, .who = buf_text(&who)};
+    is_ok =
+        is_ok && lost_export_answer(export->books->db, &answer, &export->error) && has_lost_export(export, &has_rest);
+    buf_release(&who);
+    document_free(export->plan);
+    if (!is_ok)
+        return books_fail(cli, &export->error);
+    if (!had_any)
+        return cli_fail(cli, CLI_NO, "'leasectl stuck --problem transfer_undecided' lists other open questions",
+                        "no transfer of %s waits for an answer about a lost export", export->run);
+    if (has_rest)
+        return cli_fail(cli, CLI_NO,
+                        "'leasectl books payments' still shows those as unknown. Give each its amount on the bank's "
+                        "statement, with 'leasectl transfer resolve --sent --amount', or give it --not-sent",
+                        "recorded, except for the transfers whose amount a redo has changed");
+    cli_note(cli, is_sent ? "recorded as paid, in the file restored" : "recorded; the next export lists them");
+    return CLI_YES;
+}
+
 static enum cli_exit act(struct cli *cli, struct books *books) {
     const char *file = arguments_text(&cli->arguments, "file");
+    bool is_sent = arguments_has(&cli->arguments, "sent"), is_unsent = arguments_has(&cli->arguments, "not-sent");
     struct export export = {.cli = cli, .books = books, .run = buf_text(&books->run)};
     size_t count = 0;
+    if (is_sent + is_unsent + (file != NULL) + arguments_has(&cli->arguments, "new-account") > 1)
+        return cli_fail(cli, CLI_USAGE, NULL, "give at most one of --file, --new-account, --sent and --not-sent");
+    if (is_sent || is_unsent)
+        return answer_for_lost_export(&export, is_sent);
     if (file == NULL && output_is_table(cli->format))
         return cli_fail(cli, CLI_USAGE, "add -o tsv or -o json. To only look, use 'leasectl books payments'",
                         "an export counts its transfers as paid, so it needs the format of a file");
@@ -208,12 +305,15 @@ static enum cli_exit run(struct cli *cli) {
 
 const struct cli_command command_books_export = {
     .name = "books export",
-    .usage = "KIND/JOB/PERIOD -o tsv|json [--file NAME]",
+    .usage = "KIND/JOB/PERIOD -o tsv|json [--file NAME] | KIND/JOB/PERIOD --sent|--not-sent",
     .summary = "list a released period's transfers for a batch file, each of them once",
     .help =
         "It lists the transfers that a Sender for batch files has passed, and records them as paid. So it needs the\n"
         "approval and the release, and a second export lists only those that were held or have been retried since.\n"
         "If the seal declares accounts, each line has one, and an account that has changed is left out.\n"
+        "\n"
+        "After a restore, a lost export may have listed the transfers that waited for a file in the backup. No export\n"
+        "lists them until you have read the bank's statement, and given --sent or --not-sent. Both only record that.\n"
         "\n"
         "Exit code 1: the period is not released, its workers are not done, or nothing is left to list.\n"
         "Needs the application's database.\n",
@@ -222,8 +322,10 @@ const struct cli_command command_books_export = {
         (const struct argument_option[]){
             {"file", 0, "NAME", "print an earlier file again, and record nothing"},
             {"new-account", 0, "PAYEE", "this payee has confirmed the changed account"},
-            {"actor", 0, "NAME", "the operator's name; required with --new-account"},
-            {"reason", 0, "TEXT", "recorded with the payment; required with --new-account"},
+            {"sent", 0, NULL, "after a restore: the bank has the transfers of the lost export"},
+            {"not-sent", 0, NULL, "after a restore: it has none of them, and will not get them"},
+            {"actor", 0, "NAME", "the operator's name; required with the last three options"},
+            {"reason", 0, "TEXT", "recorded with the payments; required with them too"},
             {0}},
     .words_least = 1,
     .words_most = 1,

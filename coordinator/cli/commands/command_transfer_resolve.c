@@ -5,6 +5,7 @@
 #include "coordinator/cli/appdb/transfer_record.h"
 #include "coordinator/cli/books/books.h"
 #include "coordinator/cli/books/itemless_transfer.h"
+#include "coordinator/cli/books/lost_export.h"
 #include "coordinator/cli/books/minor_units.h"
 #include "coordinator/cli/cli_query.h"
 #include "coordinator/cli/lost/periods.h"
@@ -213,6 +214,31 @@ static enum cli_exit decide(struct cli *cli, struct verdict *verdict) {
     else
         note_ways_to_pay(cli);
     return retry(cli, verdict);
+}
+
+/* The application has booked the transfer already. A Sender only reports its amount, and any difference. */
+static enum cli_exit answer_for_lost_export(struct cli *cli, struct verdict *verdict) {
+    struct buf run = BUF_INIT;
+    struct error error;
+    transfer_record_append_run(verdict->reference, &run);
+    const struct lost_export_answer answer = {.run = buf_text(&run),
+                                              .payee = verdict->reference + run.size + 1,
+                                              .is_sent = is(verdict, "sent"),
+                                              .amount = verdict->amount,
+                                              .receipt = verdict->receipt,
+                                              .who = buf_text(&verdict->who)};
+    bool is_ok = lost_export_answer(verdict->db, &answer, &error) &&
+                 transfer_record_enqueue(verdict->db, verdict->kind, verdict->reference, &verdict->record, &error) &&
+                 transfer_record_read(verdict->db, verdict->reference, &verdict->record, &error);
+    buf_release(&run);
+    if (!is_ok)
+        return fail_in_record(cli, &error);
+    if (lost_export_may_have(&verdict->record))
+        return cli_fail(cli, CLI_NO, "add the amount on the bank's statement as --amount",
+                        "a redo has changed the amount of %s, and the lost export may be from before or after it",
+                        verdict->reference);
+    cli_note(cli, answer.is_sent ? "recorded as paid" : "recorded; the next export lists it");
+    return CLI_YES;
 }
 
 /* Lets a Sender book a payment by hand. The record already keeps it from being sent, so a failure here only delays
@@ -427,6 +453,8 @@ static enum cli_exit run_resolve(struct cli *cli) {
         code = fail_in_record(cli, &error);
     else if (strcmp(buf_text(&verdict.record.state), "disputed") == 0)
         code = end_dispute(cli, &verdict);
+    else if (lost_export_may_have(&verdict.record) && (is(&verdict, "sent") || is(&verdict, "not_sent")))
+        code = answer_for_lost_export(cli, &verdict);
     else
         code = is(&verdict, "paid_elsewhere") ? pay_elsewhere(cli, &verdict)
                : is(&verdict, "new_account")  ? accept_account(cli, &verdict)

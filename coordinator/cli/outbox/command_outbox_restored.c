@@ -11,6 +11,7 @@
 #include "coordinator/cli/outbox/outbox_db.h"
 #include "coordinator/cli/outbox/transfer_restore.h"
 #include "coordinator/cli/appdb/transfer_record.h"
+#include "coordinator/cli/books/lost_export.h"
 #include "coordinator/cli/lost/periods.h"
 
 #include <jansson.h>
@@ -241,18 +242,10 @@ static bool repair(struct restore *restore, struct error *error) {
     if (action->is_dry || !restore->has_transfers)
         return settle(restore, error);
     bool has_gap = find_gap_end(restore) > 0, may_be_behind = restore->since_us < restore->facts[FORGOT_AT];
-    bool has_unexported = false;
-    if (!periods_withdraw_lost(action->db, action->sender.db, action->source.kind, restore->transfers.intact_periods,
-                               error) ||
-        (has_gap && !doubt_gap(restore, error)) || !settle(restore, error) ||
-        (may_be_behind && !doubt_gap(restore, error)) ||
-        !transfer_record_doubt_unexported(action->sender.db, &has_unexported, error))
-        return false;
-    if (has_unexported)
-        cli_note(action->cli, "warning: the dump has transfers that wait for a batch file, and a lost export may have "
-                              "listed them. 'leasectl books export KIND/JOB/PERIOD --file restored' prints them: "
-                              "upload only those that the bank does not have");
-    return true;
+    return periods_withdraw_lost(action->db, action->sender.db, action->source.kind, restore->transfers.intact_periods,
+                                 error) &&
+           (!has_gap || doubt_gap(restore, error)) && settle(restore, error) &&
+           (!may_be_behind || doubt_gap(restore, error)) && lost_export_doubt_all(action->sender.db, error);
 }
 
 static bool reconcile(struct restore *restore, struct error *error) {

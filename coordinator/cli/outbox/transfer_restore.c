@@ -111,6 +111,18 @@ static bool read_records(struct app_db *db, struct transfer *transfers, size_t c
     return is_ok;
 }
 
+/* A lost export takes the amount that is due, and lets a Sender report it. Returns whether it has changed the record.
+ */
+static bool take_exported_amount(struct transfer *transfer) {
+    struct transfer_record *record = &transfer->record;
+    bool waits_for_file = strcmp(buf_text(&record->receipt), "~file") == 0;
+    if (!waits_for_file || transfer_record_get_payment(record) != transfer->payment ||
+        !copy_is(transfer, IS_SENT, "1") || copy_is(transfer, AMOUNT, buf_text(&record->amount)))
+        return false;
+    set(&record->amount, transfer->copy[AMOUNT]);
+    return true;
+}
+
 /* The dump has the payment that has come back, and a Sender books its return later. */
 static bool has_lost_return(const struct transfer *transfer) {
     return transfer_record_is(&transfer->record, "sent") &&
@@ -143,7 +155,7 @@ static bool write_records(struct transfer_restore *restore, struct transfer *tra
         bool is_updated = update_record(one);
         if (is_updated || has_lost_return(one))
             count_transfer(restore, one);
-        if (is_updated)
+        if (is_updated || take_exported_amount(one))
             is_ok = transfer_record_append_row(one->copy[NAME], &one->record, sends, rows, error);
     }
     is_ok = is_ok && (is_dry || transfer_record_write_rows(db, rows, error));

@@ -1,4 +1,5 @@
 /* The last stage of `leasectl recover`: the periods and transfers that follow from a repair. */
+#include "coordinator/cli/books/lost_export.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/json_build.h"
 #include "coordinator/cli/lost/periods.h"
@@ -150,6 +151,15 @@ static enum cli_exit resume(struct recover *recover, const char *kind) {
     return recover_call(recover, &call, kind);
 }
 
+static enum cli_exit ask_about_exports(struct recover *recover) {
+    json_t *questions = json_build_array();
+    bool is_ok = lost_export_read_questions(recover->db, "", questions, &recover->error);
+    for (size_t i = 0; is_ok && i < json_array_size(questions); i++)
+        recover_ask(recover, "%s", json_string_value(json_array_get(questions, i)));
+    json_decref(questions);
+    return is_ok ? CLI_YES : recover_fail(recover);
+}
+
 enum cli_exit recover_payments(struct recover *recover) {
     enum cli_exit code = start_lost_periods_over(recover);
     if (recover->has_repaired)
@@ -164,5 +174,7 @@ enum cli_exit recover_payments(struct recover *recover) {
         if (queue->type == SETUP_TRANSFERS && !unbooked_report(recover, queue->name))
             code = recover_fail(recover);
     }
+    if (code == CLI_YES && setup_file_find(&recover->file, SETUP_TRANSFERS) != NULL)
+        code = ask_about_exports(recover);
     return code;
 }

@@ -76,8 +76,26 @@ class Paymaster:
         undecided = [one for one in all_problems(self.shop.ctl) if one["problem"] == "transfer_undecided"]
         in_parallel(lambda problem: self._decide(problem, statement), undecided)
         for month in months:
-            rows = self._export(month, "--file", "restored")
-            self._upload([row for row in rows if Line.of(row["reference"], 0, False)[:2] not in statement])
+            self._answer_for_lost_export(month, statement)
+
+    def _answer_for_lost_export(self, month, statement):
+        unknown = self._read_lost_export(month)
+        if unknown and all((month, payee) in statement for payee in unknown):
+            self.shop.operate("books", "export", JOB + month, "--sent")
+            unknown = self._read_lost_export(month)
+        for payee in unknown:
+            if (line := statement.get((month, payee))) and self._resolve(month, payee).code == NO:
+                self._resolve(month, payee, "--amount", str(line.amount)).check(YES)
+        if any((month, payee) not in statement for payee in unknown):
+            self.shop.operate("books", "export", JOB + month, "--not-sent").check(YES)
+
+    def _read_lost_export(self, month):
+        rows = self.shop.ctl("books", "payments", JOB + month, "-o", "json").json
+        unknown = [row for row in rows if (row["state"], row.get("method")) == ("unknown", "file")]
+        return [Line.of(row["reference"], 0, False).payee for row in unknown]
+
+    def _resolve(self, month, payee, *options):
+        return self._operate("transfer resolve", month, payee, "--sent", *options)
 
     def _decide(self, problem, statement):
         follow, transfer = Operator(self.shop, {}).follow, Line.of(problem["subject"], 0, False)[:2]

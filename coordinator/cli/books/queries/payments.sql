@@ -14,7 +14,8 @@ SELECT p.run, p.payee, CONCAT(p.run, '/', p.payee, CASE WHEN p.sent_as > 1 THEN 
                   WHERE r.run = t.run AND r.payee = t.payee AND r.payment < t.payment - CASE t.state WHEN 'disputed' THEN 1 ELSE 0 END
                     AND NOT EXISTS (SELECT 1 FROM leasehold_return u
                                      WHERE u.run = r.run AND u.payee = r.payee AND u.payment = r.payment AND u.sequel = 'sent')), 0) END AS sent_as,
-               CASE WHEN t.receipt = '~file' THEN 'unexported' WHEN t.state IN ('sent', 'confirmed') THEN 'paid' ELSE 'unknown' END AS state,
+               CASE WHEN t.verdict = 'restored' THEN 'unknown' WHEN t.receipt = '~file' THEN 'unexported'
+                    WHEN t.state IN ('sent', 'confirmed') THEN 'paid' ELSE 'unknown' END AS state,
                t.amount, t.currency, t.verdict, t.sent_at, t.receipt, t.account, t.seal, t.resolved_by, NULLIF(t.state, t.state) AS returned_at,
                CASE WHEN t.verdict IS NULL AND t.resolved_by IS NOT NULL AND t.sent_at IS NULL THEN 0 ELSE 1 END AS is_recorded
           FROM leasehold_transfer t
