@@ -76,13 +76,11 @@ def restore(month, dump):
     return month.ctl("recover", *WHO).check(NO).err
 
 
-def repeat_the_redo(month):
+def compute_again(month):
     month.earn(REDONE)
     month.compute_again(account=ACCOUNTS)
-    release(month)
 
 
-@pytest.mark.default_for("postgresql")
 def test_export_after_a_redo__is_not_repeated_and_is_booked_with_its_amounts(month):
     release(month)
     redo(month)
@@ -109,7 +107,8 @@ def test_export_before_a_redo__needs_the_changed_amount_from_the_statement(month
     release(month)
 
     restore(month, dump)
-    repeat_the_redo(month)
+    compute_again(month)
+    release(month)
     assert "whose amount a redo has changed" in export(month, "--sent", *WHO).check(NO).err
     assert amounts_of(month, "unknown").keys() == {"bo"}
     assert "--amount" in resolve(month, "bo", "--sent").check(NO).err
@@ -129,8 +128,7 @@ def test_file_that_the_bank_lacks__is_exported_with_the_approved_amounts_and_acc
 
     restore(month, dump)
     resolve(month, "ann", "--sent", "--receipt", "line 1").check(YES)
-    month.earn(REDONE)
-    month.compute_again(account=ACCOUNTS)
+    compute_again(month)
     export(month, "--sent", "--not-sent", *WHO).check(USAGE)
     export(month, "--not-sent", *WHO).check(YES)
     assert "no transfer of" in export(month, "--not-sent", *WHO).check(NO).err
@@ -150,7 +148,8 @@ def test_backup_from_before_the_release__leaves_each_transfer_undecided_with_the
     export(month).check(YES)
 
     restore(month, dump)
-    repeat_the_redo(month)
+    compute_again(month)
+    assert month.release() == "finished"
     month.await_counts(undecided=3)
     month.ctl("recover", "--confirm-sent", *WHO).check(NO)
     month.await_counts(sent=3)
