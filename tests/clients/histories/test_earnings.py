@@ -23,6 +23,7 @@ KNOWN = {
     "last-compared-month": "month month month pay sales:2 month",
     "redo-of-an-old-month": "month month month month month pay rates redo:4",
     "stop-restored-and-ended": "month sales:0 backup stop:0 restore clear advice",
+    "file-redone-and-restored": "month switch approve timer rates redo:0 backup pay restore",
 }
 SAMPLES = {
     "sales": "month approve sales:0 timer correct redo:0 pay advice month backup pay restore interrupted rates redo:1",
