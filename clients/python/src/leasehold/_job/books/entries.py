@@ -38,11 +38,6 @@ class Entry(NamedTuple):
     reason: str = ""
     author: str = ""
 
-    @property
-    def is_debt_elsewhere(self) -> bool:
-        """Whether it is a debt that a period other than its origin has taken."""
-        return self.amount < 0 and self.period not in (OPEN, self.origin)
-
     def reversal(self, period: str) -> Entry:
         """Returns the opposite entry, for that period to take."""
         amount = self.amount.copy_negate()

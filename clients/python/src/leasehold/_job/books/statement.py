@@ -128,7 +128,8 @@ class StatementWriter:
 
     def _choose_taker(self, correction: Entry) -> str:
         """A later period's debt may not be deducted yet, so a transfer that is still to leave does not pay it back."""
-        if not correction.is_debt_elsewhere:
+        is_taken_here = correction.period == self._period or (correction.period == OPEN and not self._is_released)
+        if correction.amount >= 0 or is_taken_here:
             return self._period
         return self._period if self._is_paid(correction.payee) else OPEN
 

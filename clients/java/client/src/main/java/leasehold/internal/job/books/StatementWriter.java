@@ -112,7 +112,9 @@ final class StatementWriter {
 
     /** A later period's debt may not be deducted yet, so a transfer that is still to leave does not pay it back. */
     private String chooseTaker(Entry correction) throws SQLException {
-        if (!correction.isDebtElsewhere()) {
+        boolean isOpen = correction.period().equals(Entry.OPEN);
+        boolean isTakenHere = correction.period().equals(period) || isOpen && !isReleased;
+        if (correction.amount().signum() >= 0 || isTakenHere) {
             return period;
         }
         return isPaid(correction.payee()) ? period : Entry.OPEN;

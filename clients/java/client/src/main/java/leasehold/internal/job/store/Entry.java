@@ -34,11 +34,6 @@ public record Entry(String payee, String key, Type type, BigDecimal amount, Stri
         return "~final/" + period;
     }
 
-    /** Tells whether this is a debt that a period other than its origin has taken. */
-    public boolean isDebtElsewhere() {
-        return amount.signum() < 0 && !period.equals(OPEN) && !period.equals(origin);
-    }
-
     /** Returns the opposite of this correction, for that period to take. */
     public Entry reversed(String taker) {
         return new Entry(payee, "~reversed/" + key, Type.REVERSAL, amount.negate(), origin, taker, "", "");
