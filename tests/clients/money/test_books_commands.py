@@ -434,3 +434,15 @@ def test_batch_file__waits_for_an_answer_after_a_reconciliation(month):
     books(month, "export", "--not-sent", *WHO).check(YES)
     assert [row["amount"] for row in books(month, "export").check(YES).json] == ["20", "30"]
     eventually(lambda: copied_amounts() == ["1", "20", "30"], 20, "the coordinator has the exported amounts")
+
+
+@pytest.mark.default_for("postgresql")
+def test_batch_file__waits_until_a_return_is_booked(month):
+    sealed(month, {"ann": 1, "bo": 2})
+    pay(month, "file", sent=2)
+    month.payer.stop()
+    month.ctl("transfer", "resolve", transfer(month, "bo"), "--returned", *WHO).check(YES)
+    assert "1 transfers still wait" in books(month, "export").check(NO).err
+    month.payer.work(month.kind, "file")
+    month.await_counts(sent=1, returned=1)
+    assert [row["payee"] for row in books(month, "export").check(YES).json] == ["ann"]
