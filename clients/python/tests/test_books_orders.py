@@ -1,6 +1,7 @@
 """Random orders of late sales, redos, holds and bookings, in which each payee has other amounts.
 
 tests/clients/histories/test_earnings.py has the same rules with the real programs, and with restores.
+For a longer search, set LEASE_TEST_BOOKS_SEEDS to the number of orders.
 """
 
 import collections

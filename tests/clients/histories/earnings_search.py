@@ -166,7 +166,11 @@ class EarningsSearch:
 
         def pay(payee, owed):
             factor = (1, Decimal("0.5"), Decimal("1.25"))[payee.seller % 3]
-            return self.paymaster.pay_by_hand(month, payee.key, payee.currency.round(owed * factor))
+            amount = payee.currency.round(owed * factor)
+            done = self.paymaster.pay_by_hand(month, payee.key, amount)
+            if done.code == YES:
+                payee.excesses[month] = max(amount - owed, 0)
+            return done
 
         self._command_some(month, pay, "gets a cheque")
 
@@ -317,7 +321,9 @@ class EarningsSearch:
         self._check(amount == self.approved.get(month, {}).get(payee.key), "Approved", finding, payee)
         self._check(amount >= payee.currency.minimum, "Minimum", finding, payee)
         self._check((month, payee.key) not in self.paymaster.stops, "Stopped stays stopped", finding, payee)
-        is_covered = payee.paid <= payee.most_earned.total()
+        # A month is released before the later ones, so it cannot know whether their cheques will be too high.
+        advanced = sum(excess for later, excess in payee.excesses.items() if later > month)
+        is_covered = payee.paid - advanced <= payee.most_earned.total()
         self._check(is_covered or self.is_operator_warned, "Once", "earnings were paid again, unasked", payee)
 
     def _note_released(self, month):

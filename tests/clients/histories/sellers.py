@@ -81,6 +81,8 @@ class Payee:
         """What each month has paid."""
         self.earnings, self.most_earned = {}, collections.Counter()
         """What each computed month is worth now, and the most that it was ever worth."""
+        self.excesses = {}
+        """By how much each month's cheque was higher than that month's list."""
         self.history = []
 
     @property
