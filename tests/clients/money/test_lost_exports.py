@@ -1,4 +1,4 @@
-"""A restore loses what has happened to transfers that wait for a batch file. In each test, a redo raises bo's amount."""
+"""A restore brings back transfers that wait for a batch file. In each test, a redo raises bo's amount."""
 
 import re
 import shlex

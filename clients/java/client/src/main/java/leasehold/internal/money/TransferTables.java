@@ -181,7 +181,7 @@ public class TransferTables {
         return JobTable.changeOneRow(connection, insert, values.toArray());
     }
 
-    /** Writes only the columns that differ, because an export changes others without changing the state or the fence. */
+    /** Writes only the columns that differ, because an export changes others, and neither the state nor the fence. */
     private static boolean update(Connection connection, String run, String payee, TransferRow last, TransferRow row)
             throws SQLException {
         List<Object> before = valuesOf(last);
