@@ -58,6 +58,8 @@ class TransferBalance(NamedTuple):
     """The amount that was sent, or was last tried."""
     first: Decimal
     """The amount in the first list that a redo has replaced, or is about to replace."""
+    waits_for_file: bool
+    """Whether an export will pay the sealed amount, without asking a Sender again."""
 
     @property
     def owed(self) -> Owed:
@@ -66,6 +68,10 @@ class TransferBalance(NamedTuple):
     @property
     def may_be_paid(self) -> bool:
         return self.state in PAID + PERHAPS_PAID
+
+    def is_refused_after(self, paid: Iterable[TransferBalance]) -> bool:
+        """Whether a Sender refuses it, because it may include money that the payee has got in another currency."""
+        return not self.waits_for_file and any(may_have_moved(one.recorded, one.owed, self.owed) for one in paid)
 
     @property
     def is_stopped(self) -> bool:
@@ -87,7 +93,7 @@ def preview_of(balances: Iterable[TransferBalance]) -> ReleasePreview:
             _add_if_positive(paid if balance.state in PAID else perhaps_paid, payment, received)
             _add_if_positive(overpaid, payment, EXACT.subtract(received, due))
             _add_if_positive(underpaid, payment, EXACT.subtract(due, received))
-        elif any(may_have_moved(other.recorded, other.owed, balance.owed) for other in paid_to[payment.payee]):
+        elif balance.is_refused_after(paid_to[payment.payee]):
             _add_if_positive(underpaid, payment, payment.amount)
         elif balance.is_stopped:
             _add_if_positive(stopped, payment, payment.amount)

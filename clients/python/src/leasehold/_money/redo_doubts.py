@@ -62,7 +62,7 @@ def _compare_payments(driver: Any, run: str, plan: Plan) -> list[Reason]:
     kept_back = _find_kept_back(amounts, preview) if may_carry else None
     if released_seal is None:  # The records are those of payments by hand.
         return [kept_back] if kept_back else []
-    overpayment = _find_moved(balances, preview) or _find_excess(preview)
+    overpayment = _find_moved(balances, preview) or _find_moved_to_file(balances, preview) or _find_excess(preview)
     if watching:
         gaining = _find_gaining(balances, preview)
         carried = messages.REDO_PAYS_CARRIED.reason(describe_largest(gaining), watching) if gaining else None
@@ -81,6 +81,16 @@ def _find_moved(balances: list[TransferBalance], preview: ReleasePreview) -> Rea
         if dropped and gaining
         else None
     )
+
+
+def _find_moved_to_file(balances: list[TransferBalance], preview: ReleasePreview) -> Reason | None:
+    """A Sender would refuse an amount that may have been paid in another currency, but an export asks no Sender."""
+    overpaid_payees = {payment.payee for payment in preview.overpaid}
+    raised = [one.sealed for one in balances if one.waits_for_file and one.sealed.amount > max(one.first, ZERO)]
+    gaining = [payment for payment in raised if payment.payee in overpaid_payees]
+    gaining_payees = {payment.payee for payment in gaining}
+    overpaid = [payment for payment in preview.overpaid if payment.payee in gaining_payees]
+    return messages.REDO_OVERPAYS.reason(describe_largest(gaining), describe_largest(overpaid)) if gaining else None
 
 
 def _find_gaining(balances: list[TransferBalance], preview: ReleasePreview) -> list[Payment]:

@@ -15,6 +15,7 @@ from . import names
 from .preview import ZERO, Payment, TransferBalance
 from .states import PAID, PERHAPS_PAID, State
 from .transfer import UNEXPORTED
+from .transfer_row import TransferRow
 
 
 class ReleasedPeriod:
@@ -55,19 +56,32 @@ class ReleasedPeriod:
         """Returns a balance for each transfer that is in the plan's sealed amounts, or has a record."""
         released = self.read_amounts()
         first = ReleasedPeriod(self._driver, release_note.run_of(self._run)).read_amounts() or released
-        rows = self._select("payee, state, amount", "transfer")
-        records = {key: (State(state), Decimal(amount)) for key, state, amount in rows}
+        records = {
+            key: TransferRow(State(state), amount, receipt=receipt, verdict=verdict)
+            for key, state, amount, receipt, verdict in self._select(
+                "payee, state, amount, receipt, verdict", "transfer"
+            )
+        }
         note = release_note.read(self._driver, self._run)
         balances = []
         for key in sealed.keys() | records.keys():
             currency = names.currency_of(key, plan) if key in sealed else names.released_currency_of(key, note)
             payment = Payment(f"{self._run}/{key}", names.payee_of(key, currency), sealed.get(key, ZERO), currency)
-            state, recorded = records.get(key, (State.UNSENT, ZERO))
+            row = records.get(key, TransferRow())
+            state, recorded = _state_at_bank(row), Decimal(row.amount)
             if state in PERHAPS_PAID and not recorded:  # A restore has lost the amount.
                 recorded = released.get(key) or payment.amount
-            balances.append(TransferBalance(payment, released.get(key, ZERO), state, recorded, first.get(key, ZERO)))
+            latest, earliest = released.get(key, ZERO), first.get(key, ZERO)
+            balances.append(TransferBalance(payment, latest, state, recorded, earliest, row.waits_for_file))
         return balances
 
     def _select(self, columns: str, table: str) -> list[list[Any]]:
         query = f"SELECT {columns} FROM {name_of(table)} WHERE run = %s"
         return sql.texts(self._driver, query, job_table.key_of(self._run))
+
+
+def _state_at_bank(row: TransferRow) -> State:
+    """A transfer that is set aside for a batch file is recorded as sent, although only an export pays it."""
+    if row.receipt != UNEXPORTED:
+        return row.state
+    return State.UNSENT if row.waits_for_file else State.UNDECIDED

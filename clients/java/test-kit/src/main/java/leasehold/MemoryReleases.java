@@ -69,7 +69,7 @@ final class MemoryReleases extends ReleasedTables {
         Map<String, Recorded> records = new HashMap<>();
         for (String key : transfers.readRecordedPayees(connection, run, "")) {
             TransferRow row = transfers.read(connection, run, "", key).row();
-            records.put(key, new Recorded(row.state(), new BigDecimal(row.amount())));
+            records.put(key, Recorded.of(row.state(), row.amount(), row.receipt(), row.verdict()));
         }
         return records;
     }

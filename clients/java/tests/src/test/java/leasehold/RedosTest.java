@@ -1,5 +1,6 @@
 package leasehold;
 
+import static java.util.stream.Collectors.partitioningBy;
 import static leasehold.Payroll.JUNE;
 import static leasehold.Payroll.KIND;
 import static leasehold.RuleTables.each;
@@ -14,6 +15,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.money.TransferRow;
 import leasehold.internal.text.Reason;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
@@ -35,6 +37,7 @@ class RedosTest {
                     payroll.notice(Payroll.RUN + "/returned/KRW", "receipt", "closed");
                     payroll.send(byName());
                 }
+                payroll.query("UPDATE leasehold_transfer SET verdict = 'restored' WHERE payee = 'restored/KRW'");
                 List<String> redos = List.of(row.get(1).split(" then "));
                 for (String redo : redos.subList(0, redos.size() - 1)) {
                     payroll.startOver();
@@ -47,9 +50,11 @@ class RedosTest {
                 ReleasePreview preview = payroll.job().sealedList().orElseThrow().preview();
                 assertEquals(row.get(2), describe(preview));
                 releaseDespite(payroll, row.get(3));
-                assertEquals(describe(preview.toSend()), payroll.send().replace("KRW", ""));
-                assertEquals(payroll.bank.stream().map(Transfer::amount).reduce(BigDecimal::add).orElse(null),
-                        preview.totals().get("KRW"));
+                var isFiled = preview.toSend().stream().collect(partitioningBy(one -> one.payee().equals("filed")));
+                assertEquals(describe(isFiled.get(false)), payroll.send().replace("KRW", ""));
+                Stream<BigDecimal> amounts = Stream.concat(payroll.bank.stream().map(Transfer::amount),
+                        isFiled.get(true).stream().map(SealedList.Payment::amount));
+                assertEquals(amounts.reduce(BigDecimal::add).orElse(null), preview.totals().get("KRW"));
             }
         });
     }
@@ -159,6 +164,7 @@ class RedosTest {
         return new Sender(transfer -> switch (fateOf(transfer)) {
             case "refused" -> throw new TransferRefusedException("closed");
             case "lost" -> throw new Payroll.Crash();
+            case "filed", "restored" -> TransferRow.UNEXPORTED;
             default -> "receipt";
         }).hold((connection, transfer) -> fateOf(transfer).equals("held") ? "unverified" : null);
     }

@@ -77,6 +77,9 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
             return Stream.ofNullable(keptBack).toList();
         }
         Reason moved = findMoved(balances, preview);
+        if (moved == null) {
+            moved = findMovedToFile(balances, preview);
+        }
         Reason overpayment = moved != null ? moved : findExcess(preview);
         Reason carried;
         if (watching != null) {
@@ -112,6 +115,23 @@ public record RedoDoubts(ReleasedTables tables) implements RedoCheck {
             return null;
         }
         return Messages.REDO_OVERPAYS.reason(describe(gaining), describe(dropped));
+    }
+
+    /** A Sender would refuse an amount that may have been paid in another currency, but an export asks no Sender. */
+    private static Reason findMovedToFile(List<TransferBalance> balances, ReleasePreview preview) {
+        List<Payment> raised = balances.stream().filter(TransferBalance::waitsForFile)
+                .filter(balance -> balance.sealed().amount().compareTo(balance.first().max(BigDecimal.ZERO)) > 0)
+                .map(TransferBalance::sealed).toList();
+        List<Payment> gaining = withPayeeIn(raised, preview.overpaid());
+        if (gaining.isEmpty()) {
+            return null;
+        }
+        return Messages.REDO_OVERPAYS.reason(describe(gaining), describe(withPayeeIn(preview.overpaid(), gaining)));
+    }
+
+    private static List<Payment> withPayeeIn(List<Payment> payments, List<Payment> others) {
+        Set<String> payees = others.stream().map(Payment::payee).collect(Collectors.toSet());
+        return payments.stream().filter(payment -> payees.contains(payment.payee())).toList();
     }
 
     /** Finds a currency in which paying the new payees would bring the payments above the sealed total. */

@@ -20,7 +20,7 @@ import leasehold.internal.text.Messages;
 
 /** Reads what the releases of one sealed period have copied and paid, in a connection's open transaction. */
 record ReleasedPeriod(Connection connection, JobStore store, ReleasedTables tables) {
-    private static final Recorded NO_RECORD = new Recorded(TransferState.UNSENT, BigDecimal.ZERO);
+    private static final Recorded NO_RECORD = new Recorded(TransferState.UNSENT, BigDecimal.ZERO, false);
 
     /** Returns the seal of the latest release. It is null if there was none, or if this login may not read it. */
     String readSeal() throws SQLException {
@@ -69,6 +69,6 @@ record ReleasedPeriod(Connection connection, JobStore store, ReleasedTables tabl
         if (recorded.state().bank == Bank.MAYBE && amount.signum() == 0) { // A restore has lost the amount.
             amount = released.signum() != 0 ? released : sealed.amount();
         }
-        return new TransferBalance(sealed, released, recorded.state(), amount, first);
+        return new TransferBalance(sealed, released, recorded.state(), amount, first, recorded.waitsForFile());
     }
 }

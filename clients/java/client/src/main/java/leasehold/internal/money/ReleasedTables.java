@@ -20,7 +20,16 @@ public class ReleasedTables {
     private static final Pattern NUMBERED_PARAMETER = Pattern.compile("\\$(\\d)");
 
     /** The state of a transfer, and the amount that was sent or last tried. */
-    public record Recorded(TransferState state, BigDecimal amount) {}
+    public record Recorded(TransferState state, BigDecimal amount, boolean waitsForFile) {
+        /** A transfer that is set aside for a batch file is recorded as sent, although only an export pays it. */
+        public static Recorded of(TransferState state, String amount, String receipt, String verdict) {
+            if (TransferRow.waitsForFile(receipt, verdict)) {
+                return new Recorded(TransferState.UNSENT, new BigDecimal(amount), true);
+            }
+            boolean mayBeExported = TransferRow.UNEXPORTED.equals(receipt);
+            return new Recorded(mayBeExported ? TransferState.UNDECIDED : state, new BigDecimal(amount), false);
+        }
+    }
 
     /** Tells whether the tables exist, and this login may read them. */
     public boolean canRead(Connection connection) throws SQLException {
@@ -39,10 +48,10 @@ public class ReleasedTables {
 
     public Map<String, Recorded> readRecords(Connection connection, String run) throws SQLException {
         Map<String, Recorded> records = new HashMap<>();
-        String query = "SELECT payee, state, amount FROM leasehold_transfer WHERE run = ?";
+        String query = "SELECT payee, state, amount, receipt, verdict FROM leasehold_transfer WHERE run = ?";
         for (List<String> row : Dialect.query(connection, query, run)) {
             TransferState state = TransferState.valueOf(row.get(1).toUpperCase(Locale.ROOT));
-            records.put(row.get(0), new Recorded(state, new BigDecimal(row.get(2))));
+            records.put(row.get(0), Recorded.of(state, row.get(2), row.get(3), row.get(4)));
         }
         return records;
     }

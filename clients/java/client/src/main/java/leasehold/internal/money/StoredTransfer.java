@@ -27,7 +27,7 @@ public record StoredTransfer(String due, TransferRow row, boolean hasNotices) {
 
     /** Tells whether the bank may have paid another amount than is due now. */
     boolean mayBePaidWrongly() {
-        if (row == null || row.state().bank == Bank.NO || row.waitsForFile()) {
+        if (row == null || row.state().bank == Bank.NO || TransferRow.waitsForFile(row.receipt(), row.verdict())) {
             return false;
         }
         return dueOrZero().compareTo(new BigDecimal(row.amount())) != 0;

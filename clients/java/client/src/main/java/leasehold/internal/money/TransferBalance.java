@@ -14,9 +14,10 @@ import leasehold.SealedList.Payment;
  * @param released the amount in the latest release
  * @param recorded the amount that was sent, or was last tried
  * @param first the amount in the first list that a redo has replaced, or is about to replace
+ * @param waitsForFile whether an export will pay the sealed amount, without asking a Sender again
  */
 record TransferBalance(Payment sealed, BigDecimal released, TransferState state, BigDecimal recorded,
-        BigDecimal first) {
+        BigDecimal first, boolean waitsForFile) {
     static ReleasePreview previewOf(List<TransferBalance> balances) {
         Map<String, List<TransferBalance>> paidTo = balances.stream().filter(TransferBalance::mayBePaid)
                 .collect(Collectors.groupingBy(balance -> balance.sealed.payee()));
@@ -35,7 +36,7 @@ record TransferBalance(Payment sealed, BigDecimal released, TransferState state,
             add(state.bank == TransferState.Bank.YES ? preview.paid() : preview.perhapsPaid(), received);
             add(preview.overpaid(), received.subtract(due));
             add(preview.underpaid(), due.subtract(received));
-        } else if (paidToPayee.stream().anyMatch(other -> Owed.mayHaveMoved(other.recorded, other.owed(), owed()))) {
+        } else if (isRefusedAfter(paidToPayee)) {
             add(preview.underpaid(), due);
         } else if (isStopped()) {
             add(preview.stopped(), due);
@@ -53,6 +54,11 @@ record TransferBalance(Payment sealed, BigDecimal released, TransferState state,
 
     private Owed owed() {
         return new Owed(first, sealed.amount());
+    }
+
+    /** Tells whether a Sender refuses it, because it may include money that the payee has got in another currency. */
+    private boolean isRefusedAfter(List<TransferBalance> paid) {
+        return !waitsForFile && paid.stream().anyMatch(one -> Owed.mayHaveMoved(one.recorded, one.owed(), owed()));
     }
 
     /** Tells whether only an operator's retry sends the transfer. */

@@ -32,8 +32,8 @@ public record TransferRow(TransferState state, String amount, long fence, int ke
     static final TransferRow NONE =
             new TransferRow(TransferState.UNSENT, "0", 0, 0, 0, 0, null, null, null, 1, null, null, Stamp.UNKNOWN);
 
-    /** Tells whether no export has listed it. The export takes the amount that is due by then. */
-    boolean waitsForFile() {
+    /** Tells whether such a record is set aside, and in no file. The export takes the amount that is due by then. */
+    static boolean waitsForFile(String receipt, String verdict) {
         return UNEXPORTED.equals(receipt) && !RESTORED.equals(verdict);
     }
 
