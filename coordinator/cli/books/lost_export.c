@@ -30,7 +30,8 @@ static void add_question(void *questions, const struct app_row *row) {
     text_append_shell_word(&word, run);
     buf_appendf(&question,
                 "an export that the restore has lost may have listed %s transfers of %s, which 'leasectl books "
-                "payments %s' shows as unknown. If the bank has them all, run 'leasectl books export %s --sent --actor "
+                "payments %s' shows as unknown, with the method file. If the bank has them all, run 'leasectl books "
+                "export %s --sent --actor "
                 "NAME --reason TEXT'. If it has none, discard any such file, give --not-sent instead, and then export "
                 "the period. If it has some, first give 'leasectl transfer resolve --sent' or '--not-sent' for each "
                 "of the smaller group",

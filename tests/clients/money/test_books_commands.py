@@ -420,20 +420,21 @@ def test_batch_file__waits_for_an_answer_after_a_reconciliation(month):
         copies = "SELECT amount FROM lease.transfer_payment WHERE kind = %s ORDER BY lease"
         return [amount for (amount,) in month.place.database.query(copies, [month.kind])]
 
-    sealed(month, {"ann": 1, "bo": 2, "cy": 3})
-    pay(month, "file", sent=3)
+    sealed(month, {"ann": 1, "bo": 2, "cy": 3, "di": 4})
+    pay(month, "file", sent=4)
     month.redo({"ann": 1, "bo": 20, "cy": 30})
     assert month.release() == "finished"
+    assert payments(month) == [("ann", "unexported", "1"), ("bo", "unexported", "20"), ("cy", "unexported", "30")]
     eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
     month.ctl("outbox", "restored", month.kind, *WHO).check(YES)
     month.ctl("resume", month.kind, *WHO).check(YES)
 
-    assert "may have listed 3 transfers" in books(month, "export").check(NO).err
+    assert "may have listed 4 transfers" in books(month, "export").check(NO).err
     books(month, "export", "--sent", *WHO).check(NO)
-    assert payments(month) == [("ann", "paid", "1"), ("bo", "unknown", "2"), ("cy", "unknown", "3")]
+    assert [state for _, state, _ in payments(month)] == ["paid", "unknown", "unknown", "unknown"]
     books(month, "export", "--not-sent", *WHO).check(YES)
     assert [row["amount"] for row in books(month, "export").check(YES).json] == ["20", "30"]
-    eventually(lambda: copied_amounts() == ["1", "20", "30"], 20, "the coordinator has the exported amounts")
+    eventually(lambda: copied_amounts() == ["1", "20", "30", "0"], 20, "the coordinator has the exported amounts")
 
 
 @pytest.mark.default_for("postgresql")

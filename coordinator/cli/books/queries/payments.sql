@@ -1,6 +1,7 @@
 -- Every payment, with what was known when it left. NULL stands for a fact that no record has.
 -- The first part has each transfer's present payment, and the second those that came back. A disputed notice of a return, or one that
 -- an operator has found to be wrong, moves the record on to the next number, although the bank has the payment under its first.
+-- A transfer that waits for a batch file has the amount that is due, which the export will take.
 SELECT p.run, p.payee, CONCAT(p.run, '/', p.payee, CASE WHEN p.sent_as > 1 THEN CONCAT('/payment-', p.sent_as) ELSE '' END) AS reference,
        p.state, NULLIF(p.amount, '0') AS amount, p.currency,
        CASE WHEN p.verdict = 'file' OR p.receipt = '~file' THEN 'file'
@@ -16,11 +17,16 @@ SELECT p.run, p.payee, CONCAT(p.run, '/', p.payee, CASE WHEN p.sent_as > 1 THEN 
                                      WHERE u.run = r.run AND u.payee = r.payee AND u.payment = r.payment AND u.sequel = 'sent')), 0) END AS sent_as,
                CASE WHEN t.verdict = 'restored' THEN 'unknown' WHEN t.receipt = '~file' THEN 'unexported'
                     WHEN t.state IN ('sent', 'confirmed') THEN 'paid' ELSE 'unknown' END AS state,
-               t.amount, t.currency, t.verdict, t.sent_at, t.receipt, t.account, t.seal, t.resolved_by, NULLIF(t.state, t.state) AS returned_at,
+               CASE WHEN t.receipt = '~file' AND COALESCE(t.verdict, '') <> 'restored' THEN COALESCE((
+                 SELECT d.amount FROM leasehold_due d
+                  WHERE d.run = t.run AND d.seal = (SELECT MIN(released.seal) FROM leasehold_due released WHERE released.run = t.run)
+                    AND d.payee = t.payee AND CAST(d.amount AS decimal(48, 18)) > 0), '0') ELSE t.amount END AS amount,
+               t.currency, t.verdict, t.sent_at, t.receipt, t.account, t.seal, t.resolved_by, NULLIF(t.state, t.state) AS returned_at,
                CASE WHEN t.verdict IS NULL AND t.resolved_by IS NOT NULL AND t.sent_at IS NULL THEN 0 ELSE 1 END AS is_recorded
           FROM leasehold_transfer t
          WHERE t.state IN ('begun', 'undecided', 'disputed') AND t.amount NOT LIKE '-%'
             OR t.state IN ('sent', 'confirmed') AND CAST(t.amount AS decimal(48, 18)) > 0
+            OR t.receipt = '~file' AND COALESCE(t.verdict, '') <> 'restored'
         UNION ALL
         SELECT n.run, n.payee, n.payment, n.payment, 'returned',
                CASE WHEN n.is_restored = 0 OR b.sent_at IS NOT NULL THEN b.amount END, t.currency, b.verdict, b.sent_at,
@@ -33,3 +39,4 @@ SELECT p.run, p.payee, CONCAT(p.run, '/', p.payee, CASE WHEN p.sent_as > 1 THEN 
             ON t.run = n.run AND t.payee = n.payee AND n.payment < t.payment - CASE t.state WHEN 'disputed' THEN 1 ELSE 0 END
           LEFT JOIN leasehold_returned b ON b.run = n.run AND b.payee = n.payee AND b.payment = n.payment) p
   LEFT JOIN leasehold_approval a ON a.run = p.run AND a.seal = p.seal
+ WHERE p.state <> 'unexported' OR p.amount <> '0'
