@@ -111,8 +111,7 @@ static bool read_records(struct app_db *db, struct transfer *transfers, size_t c
     return is_ok;
 }
 
-/* A lost export takes the amount that is due, and lets a Sender report it. Returns whether it has changed the record.
- */
+/* The copy has each amount that a lost export has changed. Returns whether it has changed the record. */
 static bool take_exported_amount(struct transfer *transfer) {
     struct transfer_record *record = &transfer->record;
     bool waits_for_file = strcmp(buf_text(&record->receipt), "~file") == 0;

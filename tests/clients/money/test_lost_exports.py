@@ -154,3 +154,4 @@ def test_backup_from_before_the_release__leaves_each_transfer_undecided_with_the
     month.ctl("recover", "--confirm-sent", *WHO).check(NO)
     month.await_counts(sent=3)
     assert (amounts_of(month, "paid"), month.differences()) == (REDONE, {})
+    assert not any(row.get("method") for row in month.ctl("books", "payments", month.run, "-o", "json").json)

@@ -22,7 +22,8 @@ SELECT p.run, p.payee, CONCAT(p.run, '/', p.payee, CASE WHEN p.sent_as > 1 THEN 
                   WHERE d.run = t.run AND d.seal = (SELECT MIN(released.seal) FROM leasehold_due released WHERE released.run = t.run)
                     AND d.payee = t.payee AND CAST(d.amount AS decimal(48, 18)) > 0), '0') ELSE t.amount END AS amount,
                t.currency, t.verdict, t.sent_at, t.receipt, t.account, t.seal, t.resolved_by, NULLIF(t.state, t.state) AS returned_at,
-               CASE WHEN t.verdict IS NULL AND t.resolved_by IS NOT NULL AND t.sent_at IS NULL THEN 0 ELSE 1 END AS is_recorded
+               CASE WHEN t.verdict IS NULL AND t.resolved_by IS NOT NULL AND t.sent_at IS NULL THEN 0
+                    WHEN t.verdict = 'sent' AND t.receipt IS NULL AND t.sent_at IS NULL THEN 0 ELSE 1 END AS is_recorded
           FROM leasehold_transfer t
          WHERE t.state IN ('begun', 'undecided', 'disputed') AND t.amount NOT LIKE '-%'
             OR t.state IN ('sent', 'confirmed') AND CAST(t.amount AS decimal(48, 18)) > 0

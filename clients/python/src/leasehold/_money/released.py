@@ -56,11 +56,10 @@ class ReleasedPeriod:
         """Returns a balance for each transfer that is in the plan's sealed amounts, or has a record."""
         released = self.read_amounts()
         first = ReleasedPeriod(self._driver, release_note.run_of(self._run)).read_amounts() or released
+        rows = self._select("payee, state, amount, receipt, verdict", "transfer")
         records = {
             key: TransferRow(State(state), amount, receipt=receipt, verdict=verdict)
-            for key, state, amount, receipt, verdict in self._select(
-                "payee, state, amount, receipt, verdict", "transfer"
-            )
+            for key, state, amount, receipt, verdict in rows
         }
         note = release_note.read(self._driver, self._run)
         balances = []
