@@ -429,7 +429,9 @@ def test_batch_file__waits_for_an_answer_after_a_reconciliation(month):
     month.ctl("outbox", "restored", month.kind, *WHO).check(YES)
     month.ctl("resume", month.kind, *WHO).check(YES)
 
-    assert "may have listed 4 transfers" in books(month, "export").check(NO).err
+    question = f"may have listed 4 transfers of {month.run}"
+    assert question in books(month, "export").check(NO).err
+    assert question in month.ctl("recover", "--plan").check(NO).err
     books(month, "export", "--sent", *WHO).check(NO)
     assert [state for _, state, _ in payments(month)] == ["paid", "unknown", "unknown", "unknown"]
     books(month, "export", "--not-sent", *WHO).check(YES)
