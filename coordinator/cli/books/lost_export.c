@@ -31,10 +31,9 @@ static void add_question(void *questions, const struct app_row *row) {
     buf_appendf(&question,
                 "an export that the restore has lost may have listed %s transfers of %s, which 'leasectl books "
                 "payments %s' shows as unknown, with the method file. If the bank has them all, run 'leasectl books "
-                "export %s --sent --actor "
-                "NAME --reason TEXT'. If it has none, discard any such file, give --not-sent instead, and then export "
-                "the period. If it has some, first give 'leasectl transfer resolve --sent' or '--not-sent' for each "
-                "of the smaller group",
+                "export %s --sent --actor NAME --reason TEXT'. If it has none, not even in a pending upload, discard "
+                "any such file, give --not-sent instead, and then export the period. If it has some, first answer for "
+                "each of the smaller group with 'leasectl transfer resolve', and then for the rest as above",
                 count, run, buf_text(&word), buf_text(&word));
     json_build_add_text(questions, buf_text(&question));
     buf_release(&word);
