@@ -53,6 +53,8 @@ bool db_connect(const struct db_options *options, struct db **ret_db, struct err
 void db_free(struct db *db);
 /* Whether two connection strings are the same but for user and password. */
 bool db_differs_only_in_login(const char *conninfo, const char *other);
+/* Writes the hosts and ports that a connection string names. */
+void db_describe_address(const char *conninfo, char *text, size_t capacity);
 
 /* False once the connection is lost, timed out or in doubt. Says nothing about a server that died unnoticed. */
 bool db_is_usable(const struct db *db);

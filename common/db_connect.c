@@ -223,6 +223,14 @@ bool db_differs_only_in_login(const char *conninfo, const char *other) {
     return is_same;
 }
 
+void db_describe_address(const char *conninfo, char *text, size_t capacity) {
+    PQconninfoOption *options = PQconninfoParse(conninfo, NULL);
+    const char *hostaddr = option_value(options, "hostaddr");
+    const char *host = *hostaddr != '\0' ? hostaddr : option_value(options, "host");
+    snprintf(text, capacity, "%s:%s", host, option_value(options, "port"));
+    PQconninfoFree(options);
+}
+
 /* The tries of one connection. A proxy may refuse a password with any error, so only silence ends them early. */
 struct login_tries {
     const struct db_options *options;

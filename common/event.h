@@ -130,7 +130,7 @@ struct command_item {
  * or NULL when absent; all of it, and the arrays, belong to the command and live until command_release. */
 /* What a forwarder announces. Its texts are NULL if absent. */
 struct command_outbox {
-    const char *place, *origin, *server, *name, *was;
+    const char *place, *origin, *server, *name, *was, *address;
     int64_t mark, known, highest_fence, late_ms, refused, copied;
     int resumes;
 };

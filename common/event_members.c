@@ -517,6 +517,7 @@ static const struct member announce_members[] = {
     {"mark", read_integer, true, AT(outbox.mark), 0, LEASE_FENCE_MAX},
     {"known", read_integer, false, AT(outbox.known), 0, LEASE_FENCE_MAX},
     {"was", read_place, false, AT(outbox.was), 0, 0},
+    {"address", read_id, false, AT(outbox.address), 0, 0},
     {"highest_fence", read_integer, false, AT(outbox.highest_fence), 0, LEASE_FENCE_MAX},
     {"late_ms", read_integer, false, AT(outbox.late_ms), 0, LEASE_FENCE_MAX},
     {"refused", read_integer, false, AT(outbox.refused), 0, LEASE_FENCE_MAX},
@@ -561,6 +562,7 @@ static bool finish_announce(struct reading *reading) {
     json_text_put_string(&json, "server", outbox->server);
     json_text_put_string(&json, "name", outbox->name);
     json_text_put_string(&json, "was", outbox->was);
+    json_text_put_string(&json, "address", outbox->address);
     put_number(&json, "known", outbox->known);
     put_number(&json, "highest_fence", outbox->highest_fence);
     put_number(&json, "late_ms", outbox->late_ms);

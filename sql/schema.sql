@@ -680,9 +680,10 @@ CREATE TABLE lease.outbox_source (
   seen_at timestamp with time zone NOT NULL,
   late_ms bigint,
   refused bigint,
+  address text,   -- the hosts and ports in its forwarder's settings
   CONSTRAINT outbox_source_kind_fkey FOREIGN KEY (kind) REFERENCES lease.kind(kind) ON UPDATE CASCADE ON DELETE CASCADE,
   CONSTRAINT outbox_source_pkey PRIMARY KEY (kind, place, server),
-  CONSTRAINT source_has_known_problem CHECK (problem = ANY (ARRAY['stranger'::text, 'copy'::text, 'clone'::text, 'behind'::text, 'waiting'::text, 'unadopted'::text]))
+  CONSTRAINT source_has_known_problem CHECK (problem = ANY (ARRAY['stranger'::text, 'copy'::text, 'clone'::text, 'behind'::text, 'waiting'::text, 'unadopted'::text, 'elsewhere'::text]))
 );
 
 -- Every answer a command can get, refusals first, in order of precedence.
@@ -1032,6 +1033,8 @@ CREATE TABLE lease.transfer_payment (
   retried_after bigint,   -- the last fence before an operator asked for a payment
   resolved_at timestamp with time zone,   -- when an operator last gave a verdict
   upheld_payments integer[],   -- those whose notice of a return an operator has found to be wrong
+  reported_fence bigint,   -- a record with a lower fence is older than this copy
+  unanswered_fence bigint,   -- that of the last grant, until its Sender has answered
   CONSTRAINT transfer_payment_pkey PRIMARY KEY (lease, kind)
 );
 

@@ -24,6 +24,16 @@ COMMENT ON COLUMN lease.transfer_payment.difference IS 'what was due less what w
 COMMENT ON COLUMN lease.transfer_payment.booked IS 'the difference that an operator dismissed as booked under schema 42 or an older one, or the word unknown';
 DROP FUNCTION IF EXISTS lease.adopt_differences(json, json);
 
+ALTER TABLE lease.transfer_payment ADD COLUMN reported_fence bigint, ADD COLUMN unanswered_fence bigint;
+COMMENT ON COLUMN lease.transfer_payment.reported_fence IS 'a record with a lower fence is older than this copy';
+COMMENT ON COLUMN lease.transfer_payment.unanswered_fence IS 'that of the last grant, until its Sender has answered';
+
+ALTER TABLE lease.outbox_source
+  ADD COLUMN address text,
+  DROP CONSTRAINT source_has_known_problem,
+  ADD CONSTRAINT source_has_known_problem CHECK (problem IN ('stranger', 'copy', 'clone', 'behind', 'waiting', 'unadopted', 'elsewhere'));
+COMMENT ON COLUMN lease.outbox_source.address IS 'the hosts and ports in its forwarder''s settings';
+
 CREATE TABLE lease.operator_decision (
   kind          text COLLATE "C",
   lease         text COLLATE "C",

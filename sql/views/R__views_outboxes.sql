@@ -9,6 +9,7 @@ CREATE OR REPLACE VIEW lease.outbox_sources AS
            WHEN 'waiting' THEN 'it is on another server now, and is forwarded once the former one has been silent for 30 s'
            WHEN 'behind' THEN 'it has lost commits, so it may refer to files that have been deleted since, or lack transfers that were sent. If it is a copy, stop its '
                               || 'forwarder and its workers'
+           WHEN 'elsewhere' THEN 'it is on another server and at another address now, so it may be a copy. If it is one, stop its forwarder and its workers'
            WHEN 'unadopted' THEN 'another Leasehold installation has forwarded its transfers, and this one does not know which of '
                                  || 'them were refused or paused'
            WHEN 'stranger' THEN 'another outbox feeds this kind, and their workers would delete each other''s files. Give it its own kind'
@@ -18,6 +19,7 @@ CREATE OR REPLACE VIEW lease.outbox_sources AS
            WHEN 'waiting' THEN ''
            WHEN 'unadopted' THEN '. If that installation is gone, run ''leasectl recover'''
            WHEN 'behind' THEN '. After a restore or a failover, run ''leasectl recover'''
+           WHEN 'elsewhere' THEN '. If it has replaced the original, as in a failover, run ''leasectl outbox allow ' || s.kind || ' --move'''
            WHEN 'stranger' THEN ', or if both share their files, run ''leasectl outbox allow ' || s.kind || ''''
            ELSE '. After a restore, run ''leasectl recover''; after a move, ''leasectl outbox allow ' || s.kind
                 || ' --move''' END COLLATE "default") a (cause, commands) ON s.problem IS NOT NULL;

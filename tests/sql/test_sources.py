@@ -45,6 +45,15 @@ def test_another_server__takes_over_after_a_silence_or_on_the_forwarders_word(fe
     assert fed.query("SELECT server FROM lease.outbox_sources") == [("3",)]
 
 
+def test_another_server__at_another_address_needs_an_operator_or_the_forwarders_word(lane):
+    assert announce(lane, 0, address="db:5432") is True
+    assert announce(lane, 100, server="copy", address="staging:5432") == "elsewhere"
+    assert announce(lane, 101, server="restarted", address="db:5432") is True
+    assert announce(lane, 102, server="followed", address="replica:5432", was="restarted") is True
+    assert announce(lane, 200, server="promoted", address="other:5432") == "elsewhere"
+    assert announce(lane, 201, server="promoted", allow="move") is True
+
+
 def test_another_server__that_lacks_over_a_minute_is_behind(fed):
     assert announce(fed, 100, server="2", mark=939 * SECOND, was="1") == "behind"
 

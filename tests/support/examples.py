@@ -80,7 +80,7 @@ GOOD = {
     "retire": [WORD, {}],
     "announce": [
         {"place": "7c1e4b0a9d2f6e35", "origin": "7c1e4b0a9d2f6e35", "server": "1798509600.25", "name": "shop", "mark": 1798513200000000, "known": 1798513190000000},
-        {"place": "b", "origin": "a", "server": "2", "was": "1", "name": "shop", "mark": 0, "allow": "move", **WORD},
+        {"place": "b", "origin": "a", "server": "2", "was": "1", "address": "db:5432", "name": "shop", "mark": 0, "allow": "move", **WORD},
     ],
     "report": [
         {"holder": "host-1", "code": "waiting", "reason": "the sales are not imported", "every": "month", "first": "2026-06", "next": "2026-09",

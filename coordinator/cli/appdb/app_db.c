@@ -3,6 +3,7 @@
 
 #include "common/secret_file.h"
 #include "coordinator/cli/appdb/app_db_mysql.h"
+#include "coordinator/cli/appdb/app_db_url.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@ struct app_db {
     bool avoids_nested_loops;
     struct db *postgresql;
     struct app_mysql *mysql;
+    char address[256];
 };
 
 static bool starts_with(const char *text, const char *prefix) {
@@ -58,12 +60,25 @@ static bool open_postgresql(const char *url, int deadline_ms, struct db **ret_db
     return db_connect(&options, ret_db, error) || fail_postgresql(error);
 }
 
+static void note_address(struct app_db *db, const char *url) {
+    if (db->postgresql != NULL) {
+        db_describe_address(url, db->address, sizeof db->address);
+        return;
+    }
+    struct app_url parts;
+    struct error ignored; /* The connection was made with this URL. */
+    if (app_url_parse(url, &parts, &ignored))
+        snprintf(db->address, sizeof db->address, "%s:%u", parts.host != NULL ? parts.host : "", parts.port);
+    app_url_release(&parts);
+}
+
 bool app_db_open(const char *url, int deadline_ms, struct app_db **ret_db, struct error *error) {
     struct app_db db = {0};
     bool is_open = app_db_dialect_of(url) == APP_MYSQL ? app_mysql_open(url, deadline_ms, &db.mysql, error)
                                                        : open_postgresql(url, deadline_ms, &db.postgresql, error);
     if (!is_open)
         return error_prefix(error, "application database");
+    note_address(&db, url);
     *ret_db = memory_alloc(sizeof db);
     **ret_db = db;
     return true;
@@ -115,6 +130,10 @@ void app_db_free(struct app_db *db) {
 
 enum app_dialect app_db_dialect(const struct app_db *db) {
     return db->mysql != NULL ? APP_MYSQL : APP_POSTGRESQL;
+}
+
+const char *app_db_get_address(const struct app_db *db) {
+    return db->address;
 }
 
 bool app_db_is_usable(const struct app_db *db) {

@@ -44,6 +44,8 @@ bool app_db_open_setting(const struct options *options, const char *key, int dea
 void app_db_free(struct app_db *db);
 
 enum app_dialect app_db_dialect(const struct app_db *db);
+/* The hosts and ports in its URL. Borrowed. */
+const char *app_db_get_address(const struct app_db *db);
 /* False once the connection is lost or has timed out: free it and open another. */
 bool app_db_is_usable(const struct app_db *db);
 /* Borrowed; NULL on MySQL. */

@@ -95,6 +95,7 @@ bool outbox_sender_report(struct outbox_sender *sender, struct outbox_source *so
         return false;
     source->has_known &= sender->purge == NULL || !outbox_purge_needs_floor(sender->purge);
     json_t *members = json_build_object();
+    json_build_set_text(members, "address", app_db_get_address(sender->db));
     json_build_set(members, "highest_fence", json_integer(sender->highest_fence));
     json_build_set(members, "late_ms", json_integer(source->late_ms));
     json_build_set(members, "refused", json_integer(source->refused));

@@ -16,11 +16,12 @@ BEGIN
   DELETE FROM lease.outbox_source x
    WHERE x.kind = c.kind AND (NOT x.is_allowed AND x.seen_at < p_at - interval '1 day'
                               OR c.code = 'move' OR c.code = 'restored' AND x.origin = told.origin);
-  INSERT INTO lease.outbox_source AS x (kind, place, server, origin, name, mark, first_at, seen_at, late_ms, refused)
-  VALUES (c.kind, told.place, told.server, told.origin, told.name, told.mark, p_at, p_at, told.late_ms, told.refused)
+  INSERT INTO lease.outbox_source AS x (kind, place, server, origin, name, mark, first_at, seen_at, late_ms, refused, address)
+  VALUES (c.kind, told.place, told.server, told.origin, told.name, told.mark, p_at, p_at, told.late_ms, told.refused, told.address)
   ON CONFLICT (kind, place, server) DO UPDATE SET
     origin = EXCLUDED.origin, name = EXCLUDED.name, mark = greatest(x.mark, EXCLUDED.mark), seen_at = p_at,
-    late_ms = coalesce(EXCLUDED.late_ms, x.late_ms), refused = coalesce(EXCLUDED.refused, x.refused)
+    late_ms = coalesce(EXCLUDED.late_ms, x.late_ms), refused = coalesce(EXCLUDED.refused, x.refused),
+    address = coalesce(EXCLUDED.address, x.address)
   RETURNING * INTO s;
 
   IF c.code IS NOT NULL THEN
@@ -54,6 +55,7 @@ $$;
 -- Why a source that is not allowed yet stays so, or NULL. On another server, an allowed place is a failover if the former
 -- server has fallen silent and little was lost; the forwarder may vouch for that with p_was. So is the upgrade of an outbox
 -- that had no identity. Idle forwarders announce every 10 seconds.
+-- At another address, it may as well be a copy of the server that was made while the original's forwarder was stopped.
 -- In a kind with transfers, any loss counts, because a Sender would pay again if a payment's record is missing.
 -- With p_resumes, it has transfers that another installation was given. That one knew which were refused or paused, and a
 -- Sender would take each new item for an operator's retry.
@@ -81,6 +83,8 @@ BEGIN
     RETURN 'behind';
   ELSIF former.seen_at > s.seen_at - interval '30 seconds' AND NOT is_vouched THEN
     RETURN 'waiting';
+  ELSIF s.address <> former.address AND NOT is_vouched THEN
+    RETURN 'elsewhere';
   END IF;
   DELETE FROM lease.outbox_source x WHERE x.kind = former.kind AND x.place = former.place AND x.server = former.server;
   RETURN NULL;

@@ -368,6 +368,7 @@ void commands_write_data(const struct command *command, struct buf *json) {
         write_text(json, "server", command->outbox.server);
         write_text(json, "name", command->outbox.name);
         write_text(json, "was", command->outbox.was);
+        write_text(json, "address", command->outbox.address);
         write_number(json, "mark", command->outbox.mark);
         write_number(json, "known", command->outbox.known);
         write_number(json, "highest_fence", command->outbox.highest_fence);

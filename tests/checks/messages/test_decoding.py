@@ -101,7 +101,7 @@ VALUES = [None, True, False, 0, 1, -1, 7, 2 ** 53 - 1, 2 ** 53, 2 ** 63, 2 ** 70
           [examples.item()], [examples.item("a"), examples.item("b")], [examples.item("a"), examples.item("a")],
           [examples.item(reason="r")], [examples.item(), {}], [examples.item(fence=0)], [examples.item(result={})],
           examples.TOKEN, examples.TOKEN[1:], 86400000, 86400001, 2592000000, 2592000001]
-MEMBERS = ["accept", "what", "place", "origin", "server", "name", "mark", "known", "was", "allow", "started_over", "close", "every", "first", "next", "zone", "late_ms", "after", "start_over", "scheduled", "progress", "code", "pinned", "digest", "committing", "basis", "recurring", "afresh", "rolled_back", "again", "min_hold_ms", "expect_every_ms", "bundles", "holder", "fence", "claim_id", "token", "ttl_ms", "resources", "more", "require_guarded", "tables", "payload", "result", "count", "step",
+MEMBERS = ["accept", "what", "place", "origin", "server", "name", "mark", "known", "was", "address", "allow", "started_over", "close", "every", "first", "next", "zone", "late_ms", "after", "start_over", "scheduled", "progress", "code", "pinned", "digest", "committing", "basis", "recurring", "afresh", "rolled_back", "again", "min_hold_ms", "expect_every_ms", "bundles", "holder", "fence", "claim_id", "token", "ttl_ms", "resources", "more", "require_guarded", "tables", "payload", "result", "count", "step",
            "reason", "retry", "delay_ms", "credit_total", "refresh", "wait_ms", "items", "actor", "verdict", "Holder", "", "unknown"]
 ROUNDS = 4000
 

@@ -89,13 +89,9 @@ def git(*words):
     return subprocess.run(["git", "-C", SOURCES, *words], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, check=False)
 
 
-# Earlier sources have a column in lease.dead_transfers that no release has had, and a view cannot lose a column.
-FIRST_UPGRADABLE = "289a9170"
-
-
 def earlier_sources(folder, count):
     """sql/ as it was at its last changes, for as long as no migration of then was changed since (which is for those that were not given away yet)."""
-    for commit in git("log", f"-{count}", "--format=%h", f"{FIRST_UPGRADABLE}^..", "--", "sql").stdout.decode().split():
+    for commit in git("log", f"-{count}", "--format=%h", "--", "sql").stdout.decode().split():
         if git("diff", "--quiet", "--diff-filter=MDR", commit, "--", "sql/migrations").returncode == 0:
             os.makedirs(folder / commit)
             subprocess.run(["tar", "x", "-C", folder / commit], input=git("archive", commit, "sql").stdout, check=True)

@@ -4,8 +4,9 @@ SELECT kind AS subject, CASE WHEN NOT is_allowed THEN first_at END AS since,
        || CASE problem
             WHEN 'stranger' THEN lease.choice('if both share their files', 'leasectl outbox allow ' || target,
                                               'files that the other outbox''s application still uses, if they do not')
+            WHEN 'elsewhere' THEN '[]'
             ELSE lease.choice('if its database was restored, or has failed over', 'leasectl recover --actor NAME --reason TEXT') END
-       || CASE WHEN problem IN ('copy', 'clone')
+       || CASE WHEN problem IN ('copy', 'clone', 'elsewhere')
                THEN lease.choice('if its database was moved, and the original is gone', 'leasectl outbox allow --move ' || target,
                                  'the original''s files, or sends its transfers twice, if this is only a copy')
                ELSE '[]' END AS choices
