@@ -18,20 +18,20 @@ def new_serial():
     return int(moment(0).timestamp()) * 10**6 + next(numbers)
 
 
-def forward(lane, payload=PAYLOAD, serial=None):
+def forward(lane, payload=PAYLOAD, serial=None, at=0):
     """Requests the transfer, by default as new work, and returns the outcome or its reason."""
     serial = serial or new_serial()
     request = command(KIND, "request", "outbox", names=[NAME], payloads=[json.dumps(payload)], serials=[serial])
-    (item,) = lane.items_of(lane.decide(request, at=0))
+    (item,) = lane.items_of(lane.decide(request, at=at))
     return item.get("reason", item["outcome"])
 
 
-def attempt(lane, verb, report=None, **fields):
+def attempt(lane, verb, report=None, at=0, **fields):
     """Returns the payload of its grant."""
     number = lane.last_number()
-    lane.decide(claim(f"w{next(numbers)}", 1, kind=KIND), at=0)
+    lane.decide(claim(f"w{next(numbers)}", 1, kind=KIND), at=at)
     (grant,) = lane.grants_after(number)
-    lane.decide(grant.says(verb, retry=False, transfer=report and json.dumps(report), **fields), at=0)
+    lane.decide(grant.says(verb, retry=False, transfer=report and json.dumps(report), **fields), at=at)
     return lane.value("SELECT payload::json FROM lease.journal WHERE is_grant AND fence = %s", [grant.fence])
 
 

@@ -85,7 +85,7 @@ def test_transfer(payroll, row):
     lease._remembered = transfer_rules.remembered_of(record)
     if due == "unsent":
         payroll.kit._outboxes._sent.clear()
-    if record != "-":
+    if not record.startswith("-"):
         store_record(payroll, record)
     payroll.send(**options_of(found, answer, calls))
 
@@ -134,6 +134,22 @@ def test_sender_that_loses_its_lease_in_find__does_not_send(payroll):
     payroll.seal("ann 70")
     payroll.release()
     assert payroll.send(find=lambda _: payroll.kit.expire("transfers", REFERENCE)) == ""
+
+
+def test_sender_whose_record_is_lost_in_the_call__reports_that_it_began(payroll):
+    def send(_):
+        payroll.query("DELETE FROM leasehold_test_transfer")
+
+    def handle(item):
+        items.append(item)
+        return leasehold.Sender(send, database=payroll.connect)(item)
+
+    items = []
+    payroll.seal("ann 70")
+    payroll.release()
+    payroll.kit.work("transfers", handle)
+    verb, ending = items[0]._verdict
+    assert (verb, ending["transfer"]["state"]) == ("release", "begun")
 
 
 def test_sender_with_a_successor__does_not_send(payroll):

@@ -6,12 +6,14 @@ SET LOCAL ROLE lease_owner;
 -- What becomes of each name: 'new' work, 'open' while it or its predecessor is in progress or dead, 'final', or 'unknown' with
 -- a reason. A name is unknown if the serial that would tell may have been purged, or lost in a restore. `final` has the reason
 -- 'not_begun' if the item was cancelled before its first grant. So has a transfer that stays stopped, unless nothing is due.
--- The one repeat that begins something is that of a cancelled transfer which may still have a return to book.
+-- A repeat begins something only for two transfers. One was cancelled, and may still have a return to book. The other was
+-- granted before its outbox came to the present server, so a failover may have lost what its Sender wrote.
 CREATE OR REPLACE FUNCTION lease.judge_serials(c lease.input, k lease.kind, p_at timestamptz)
 RETURNS TABLE (no int, verdict text, reason text) LANGUAGE plpgsql AS $$
 DECLARE
   v_kept_from constant numeric := extract(epoch FROM p_at - k.keep_final / 2) * 1000000;   -- the other half is for clock skew
   v_jumped constant numeric := extract(epoch FROM (SELECT i.jumped_at FROM lease.identity i)) * 1000000;
+  v_moved_at constant timestamptz := (SELECT max(s.first_at) FROM lease.outbox_source s WHERE s.kind = k.kind AND s.is_allowed);
   is_replay constant boolean := EXISTS (SELECT FROM lease.lost_command x WHERE x.message_key = lease.message_key(c.source, c.message_id));
 BEGIN
   RETURN QUERY
@@ -34,7 +36,9 @@ BEGIN
                                       CASE WHEN (x.state = 'cancelled' OR x.dismissed_at IS NOT NULL) AND lease.is_transfer(x)
                                            THEN lease.stays_stopped(lease.read_transfer(x)) END AS is_stopped,
                                       CASE WHEN x.state = 'cancelled' AND lease.is_transfer(x)
-                                           THEN lease.may_have_return_to_book(lease.read_transfer(x)) END AS needs_sender
+                                           THEN lease.may_have_return_to_book(lease.read_transfer(x))
+                                           WHEN x.since < v_moved_at AND lease.is_transfer(x)
+                                           THEN x.state = 'finished' OR lease.is_resting(x) END AS needs_sender
                                  FROM lease.lease x
                                 WHERE x.lease = coalesce(b.bundle, u.name) AND x.kind = k.kind LIMIT 1) l ON true
            WHERE u.serial IS NOT NULL OFFSET 0) q;

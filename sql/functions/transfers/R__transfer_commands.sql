@@ -15,8 +15,10 @@ $$;
 CREATE OR REPLACE FUNCTION lease.after_attempt(t lease.transfer_payment, c lease.input, d lease.decision) RETURNS lease.transfer_payment
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
+  t.unanswered_fence := NULL;
   IF c.transfer IS NOT NULL THEN
     t := lease.with_report(t, c.transfer::json, false);
+    t.reported_fence := greatest(t.reported_fence, (d.lease).fence);
     -- An operator has stopped it in the application's database, before it had an item.
     t.is_stopped := t.is_stopped OR (c.code IN ('dropped', 'withheld') AND c.transfer::json ->> 'verdict' = 'stopped') IS TRUE;
   ELSIF (d.lease).ended_at IS NULL THEN
@@ -59,6 +61,7 @@ BEGIN
     RETURN t;
   END IF;
   t.resolved_at := p_at;
+  t.reported_fence := lease.last_fence() + 1;   -- A verdict leaves the record's fence as it is.
   IF c.verdict = 'paid_elsewhere' THEN
     IF t.is_disputed THEN
       t.upheld_payments := t.upheld_payments || (t.payment - 1);

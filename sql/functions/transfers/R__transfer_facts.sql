@@ -49,7 +49,7 @@ BEGIN
     payment = t.payment, is_paid_elsewhere = t.is_paid_elsewhere, is_disputed = t.is_disputed, state = t.state, amount = t.amount,
     currency = t.currency, key_number = t.key_number, sendable_since = t.sendable_since,
     is_stopped = t.is_stopped, is_reopened = t.is_reopened, retried_after = t.retried_after, resolved_at = t.resolved_at,
-    upheld_payments = t.upheld_payments;
+    upheld_payments = t.upheld_payments, reported_fence = t.reported_fence, unanswered_fence = t.unanswered_fence;
 END
 $$;
 
@@ -127,18 +127,35 @@ BEGIN
 END
 $$;
 
+-- Whether the application's database may have failed over since that time. Each outbox of the kind is then on another server, or
+-- is silent. An idle forwarder announces every 10 seconds.
+CREATE OR REPLACE FUNCTION lease.may_have_failed_over(p_kind text, p_since timestamptz, p_at timestamptz) RETURNS boolean
+LANGUAGE sql STABLE AS $$
+  SELECT bool_and(s.first_at > p_since OR s.seen_at < p_at - interval '15 seconds') IS TRUE
+    FROM lease.outbox_source s WHERE s.kind = p_kind AND s.is_allowed
+$$;
+
 -- Notes that the bank may get the transfer from now on. Returns the grant's payload, which tells the Sender what is remembered.
+-- A Sender that has died may have paid. Its record says so, unless a failover has lost that commit.
 CREATE OR REPLACE FUNCTION lease.grant_transfer(l lease.lease) RETURNS text
 LANGUAGE plpgsql AS $$
 DECLARE
   t lease.transfer_payment := lease.read_transfer(l);
+  v_reported_fence bigint;
 BEGIN
   IF t.state IN ('new', 'unsent', 'held', 'denied') OR t.state = 'refused' AND t.amount LIKE '-%' AND NOT t.is_stopped
      OR t.state IN ('refused', 'returned') AND t.retried_after IS NOT NULL THEN
     t.amount := lease.amount_begun(t, l);
     t.state := 'begun';
     t.sendable_since := least(t.sendable_since, l.since);
+    t.reported_fence := NULL;
+  ELSIF t.state NOT IN ('refused', 'returned') THEN
+    IF t.unanswered_fence IS NOT NULL AND lease.may_have_failed_over(t.kind, t.sendable_since, l.since) THEN
+      t.reported_fence := greatest(t.reported_fence, t.unanswered_fence);
+    END IF;
+    v_reported_fence := t.reported_fence;
   END IF;
+  t.unanswered_fence := l.fence;
   PERFORM lease.write_transfer(t);
   RETURN (SELECT json_object_agg(m.key, m.value)::text FROM (
     SELECT e.key, e.value FROM json_each(l.payload) e WHERE e.key <> 'transfer'
@@ -146,7 +163,8 @@ BEGIN
     SELECT 'transfer', json_strip_nulls(json_build_object(
              'payment', t.payment, 'amount', t.amount, 'key_number', t.key_number,
              'sendable_since', floor(extract(epoch FROM t.sendable_since)), 'stopped', nullif(t.is_stopped, false),
-             'reopened', nullif(t.is_reopened, false), 'retried_after', t.retried_after))) m);
+             'reopened', nullif(t.is_reopened, false), 'retried_after', t.retried_after, 'reported_fence', v_reported_fence,
+             'spent', nullif(v_reported_fence IS NOT NULL AND t.state <> 'begun', false)))) m);
 END
 $$;
 

@@ -12,6 +12,7 @@ BEGIN
     'sendable_since', t.sendable_since, 'retried_after', t.retried_after, 'resolved_at', t.resolved_at,
     'upheld_payments', t.upheld_payments, 'is_paid_elsewhere', nullif(t.is_paid_elsewhere, false),
     'is_disputed', nullif(t.is_disputed, false), 'is_stopped', nullif(t.is_stopped, false), 'is_reopened', nullif(t.is_reopened, false),
+    'reported_fence', t.reported_fence, 'unanswered_fence', t.unanswered_fence,
     'payload', l.payload, 'serial', p_serial, 'code', (l.health).code, 'dismissed_at', l.dismissed_at)));
 END
 $$;
@@ -90,7 +91,8 @@ CREATE OR REPLACE FUNCTION lease.recover_transfers(p_at timestamptz) RETURNS voi
 LANGUAGE plpgsql SET enable_seqscan = off SET jit = off AS $$
 BEGIN
   UPDATE lease.transfer_payment t
-     SET state = 'begun', amount = lease.amount_begun(t, l), sendable_since = least(t.sendable_since, g.since), retried_after = NULL
+     SET state = 'begun', amount = lease.amount_begun(t, l), sendable_since = least(t.sendable_since, g.since), retried_after = NULL,
+         reported_fence = NULL
     FROM (SELECT r.kind, r.lease, min(r.since) AS since FROM lease.lost_record r WHERE r.since IS NOT NULL GROUP BY 1, 2) g
     JOIN lease.lease l ON l.lease = g.lease AND l.kind = g.kind
    WHERE t.lease = g.lease AND t.kind = g.kind AND t.state IN ('new', 'unsent', 'held', 'denied', 'refused', 'returned');

@@ -1,8 +1,8 @@
 """The application's database fails over to a replica that lacks the records of the last payments."""
 
 import contextlib
-import datetime
-import shlex
+import re
+import threading
 import time
 
 import pytest
@@ -10,7 +10,6 @@ import pytest
 from leasectl import NO, YES, Leasectl
 from mysql_pair import MysqlPair
 from outboxes import App
-from pages import snippet
 from payers import install, payer_of
 from postgresql_pair import PostgresqlPair
 from sealed_months import WHO
@@ -68,13 +67,17 @@ def await_empty_outbox(month):
     eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 90, every=0.2)
 
 
-def pay_june_without_the_replica(month, pair):
+def release_june_and_stop_replicating(month, pair):
     month.earn(PAYEES)
     month.bank.forgets = True
     release(month, "2026-05")
     pay(month)
     release(month, "2026-06")
     pair.stop_replicating()
+
+
+def pay_june_without_the_replica(month, pair):
+    release_june_and_stop_replicating(month, pair)
     pay(month)
 
 
@@ -111,17 +114,54 @@ def test_replica_that_lacks_a_mark__is_suspended_until_recover(month, pair, repl
     confirm_payments(month, tmp_path)
 
 
-def test_loss_that_no_mark_shows__is_repaired_by_the_manuals_command(month, pair, replica, tmp_path):
-    before_releases = datetime.datetime.now(datetime.UTC)
+def forward_from_new_address(month):
+    """The forwarder is a new one, so the replica may as well be a copy. The operator runs what its log says."""
+    forwarder = month.app.forwarder(month.place)
+    advice = r"as in a failover, run 'leasectl ([^']+)'"
+    command, *_ = eventually(lambda: re.findall(advice, forwarder.log_tail()), 60, "the outbox is held", every=0.2)
+    month.ctl(*command.split(), *WHO).check(YES)
+
+
+def assert_june_is_booked_and_paid_once(month, client, tmp_path):
+    """The Sender has no `find`, and the bank forgets its keys. So only a person can tell that the bank has paid."""
+    with payer_of(client, month.app.shop, month.bank, month.place, tmp_path) as payer:
+        payer.work(month.kind, "no")
+        month.await_counts(undecided=len(PAYEES))
+        for payee in PAYEES:
+            month.ctl("transfer", "resolve", f"{month.kind}/{month.run}/{payee}", "--sent", *WHO).check(YES)
+        month.await_counts(sent=len(PAYEES))
+        payer.stop()
+    assert len(month.app.query("SELECT * FROM booked")) == 2 * len(PAYEES)
+    assert month.received() == {payee: [amount] for payee, amount in PAYEES.items()}
+
+
+@pytest.mark.parametrize("client", ["driver", "java"])
+def test_loss_that_no_mark_shows__is_found_by_the_senders(month, pair, replica, client, tmp_path):
     pay_june_without_the_replica(month, pair)
 
     fail_over(month, replica)
     marks = "leasehold_source" if month.app.is_mysql else "lease_outbox.source"
     month.app.query(f"UPDATE {marks} SET mark = %s", time.time_ns() // 1000)
-    month.app.forwarder(month.place)
-    await_empty_outbox(month)
-    assert month.app.query("SELECT * FROM leasehold_transfer WHERE run = %s", month.run) == []
+    forward_from_new_address(month)
+    assert_june_is_booked_and_paid_once(month, client, tmp_path)
 
-    command = snippet("restore.md", "failover").replace("transfers", month.kind)
-    month.ctl(*shlex.split(command.replace("TIME", before_releases.isoformat()))[1:]).check(YES)
-    confirm_payments(month, tmp_path)
+
+@pytest.mark.parametrize("client", ["driver", "java"])
+def test_transfer_on_its_way_during_a_failover__is_not_sent_again(month, pair, replica, client, tmp_path):
+    def lose_primary_while_all_are_at_the_bank(_):
+        if at_bank.wait(30) == 0:
+            month.app.query("ALTER TABLE leasehold_transfer RENAME TO unreachable")
+        at_bank.wait(30)
+        return "ok"
+
+    at_bank = threading.Barrier(len(PAYEES))
+    release_june_and_stop_replicating(month, pair)
+    month.bank.fate = lose_primary_while_all_are_at_the_bank
+    with payer_of(client, month.app.shop, month.bank, month.place, tmp_path) as payer:
+        payer.work(month.kind, "no")
+        eventually(lambda: len(month.received()) == len(PAYEES), 60)
+        payer.stop()
+    month.bank.fate = lambda _: "ok"
+
+    fail_over(month, replica)
+    assert_june_is_booked_and_paid_once(month, client, tmp_path)

@@ -10,7 +10,9 @@ RULES = [[*rule[:-1], rule[-1].removesuffix(" differs")] for rule in rows("trans
 PAYLOAD = {"amount": "70", "seal": "0" * 64}
 REMEMBER = """UPDATE lease.transfer_payment SET is_stopped = %s, is_reopened = %s, retried_after = %s, booked = %s
                WHERE kind = %s AND lease = %s"""
-REMEMBER_PAYMENT = """UPDATE lease.transfer_payment SET state = 'begun', payment = %s, amount = %s
+REMEMBER_PAYMENT = """UPDATE lease.transfer_payment
+                         SET state = %s, payment = %s, amount = %s, reported_fence = %s,
+                             sendable_since = to_timestamp(%s)
                        WHERE kind = %s AND lease = %s"""
 ENDINGS = """SELECT DISTINCT ON (j.subject) j.subject,
                     concat_ws(' ', CASE j.state WHEN 'ready' THEN 'later' ELSE j.state END,
@@ -42,7 +44,7 @@ def prepare(month):
             if due == "unsent":
                 (events := month.place.events()).send(month.kind, "request", references[payee], {"payload": PAYLOAD})
                 events.flush()
-            if record != "-":
+            if not record.startswith("-"):
                 transfer_rules.store_record(month.app.query, "leasehold_", month.run, payee, record)
     month.app.query(
         "UPDATE leasehold_job SET state = 'mixed' WHERE run = %s AND part = ''", month.run.replace("2026-06", "redone")
@@ -75,7 +77,8 @@ def test_each_rule(month):
         values = ["stopped" in facts, "reopened" in facts, facts.get("retried_after"), facts.get("booked")]
         query(REMEMBER, [*values, month.kind, reference])
         if "payment" in facts:
-            query(REMEMBER_PAYMENT, [facts["payment"], facts.get("amount"), month.kind, reference])
+            values = [facts.get(name) for name in ("payment", "amount", "reported_fence", "sendable_since")]
+            query(REMEMBER_PAYMENT, ["sent" if "spent" in facts else "begun", *values, month.kind, reference])
     month.app.forwarding.kill()  # or a held one would be requested again
     month.payer.work(month.kind, "payee", True)
     eventually(lambda: len(query(ENDINGS, [month.kind])) == len(RULES), 90, "each has had an attempt", every=0.2)

@@ -17,12 +17,16 @@ def sends_of(reference):
 
 def remembered_of(record):
     """What the coordinator remembers. The record has the fence 1."""
+    begun = {"payment": 1, "amount": "70", "sendable_since": int(time.time()) - 60}
     facts = {
         "retried": {"reopened": True, "retried_after": 1},
         "used": {"reopened": True, "retried_after": 0},
         "stopped": {"stopped": True},
         "copied": {"payment": 2, "amount": "60"},
         "uncopied": {"payment": 2},
+        "outdated": begun | {"reported_fence": 2},
+        "paid": begun | {"reported_fence": 2, "spent": True},
+        "current": begun | {"reported_fence": 1},
     }
     return next((facts[word] for word in record.split() if word in facts), {})
 

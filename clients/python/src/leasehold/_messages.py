@@ -206,6 +206,7 @@ CORRECTION_REPEATED = Message(None, "the payee '{0}' has a correction of {1} wit
 APPROVAL_OUTDATED = Message(None, "{0} is not finished with that seal, so the approval is not recorded")
 TRANSFER_STOPPED = Message(None, "not sent, because an operator has stopped it; only a retry sends it")
 TRANSFER_ENQUEUED_AGAIN = Message(None, "it had left the outbox before the operator's command, so it is enqueued again")
+TRANSFER_RECORD_LOST = Message(None, "the database has lost its record, as a failover can")
 RETURN_OF_SEVERAL = Message(None, "several payments in this database have the bank's id {0}, so a return needs the reference")
 TRANSFER_DISPUTED = Message(None, "a notice says that the bank has returned it, but has another id than the payment")
 TRANSFER_HELD = Message(None, "not sent yet, because the application holds it; its record has the reason")

@@ -20,6 +20,10 @@ class CoordinatorRecord(NamedTuple):
     payment: int | None = None
     amount: str | None = None
     key_number: int = 0
+    reported_fence: int = 0
+    """If the bank may have the payment, a record with a lower fence is older than the copy."""
+    spent: bool = False
+    """Whether such a payment was made, or is left to a person. It is then not repeated."""
 
     @classmethod
     def of(cls, payload: Json) -> CoordinatorRecord:

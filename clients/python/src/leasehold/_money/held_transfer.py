@@ -16,7 +16,7 @@ from .._job.books.accounts import Account, Accounts
 from .._job.books.entries import timestamp
 from .._job.store.plan import Plan
 from .._wire import encode
-from . import names, tables
+from . import names, tables, transfer_decision
 from .coordinator_record import CoordinatorRecord
 from .currency_moves import Owed, may_have_moved
 from .states import PAID, PERHAPS_PAID, State
@@ -117,9 +117,11 @@ class HeldTransfer:
     def row_to_begin_with(self) -> TransferRow:
         """Returns the stored record, or a new one, with this attempt's fence."""
         row = self.stored_row or TransferRow()
-        # A release that both copies have lost may have paid it, so the bank is asked before `hold` can set it aside.
         is_owed = Decimal(self.facts.due or 0) > 0
-        if not self.stored_row and is_owed and self.facts.has_find and self.facts.is_in_gap:
+        if transfer_decision.is_lost(row, self.facts.coordinator):
+            row = transfer_decision.row_after_loss(row, self.facts)
+        # A release that both copies have lost may have paid it, so the bank is asked before `hold` can set it aside.
+        elif not self.stored_row and is_owed and self.facts.has_find and self.facts.is_in_gap:
             row = row._replace(state=State.BEGUN, amount=str(self.facts.due), currency=self.facts.currency)
         # leasectl writes a record without a fence, and may not have known the currency. During a redo, no plan has it.
         if row.fence == 0 and row.currency is None and "/" in self.key:

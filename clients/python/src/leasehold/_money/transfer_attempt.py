@@ -141,6 +141,8 @@ class TransferAttempt:
 
     def _send(self, call: Call) -> Step:
         self._item.check()
+        # If the database fails over during the call, the coordinator's copy may be the only record of it.
+        self._item._ending_fields = {"transfer": self._copy_for_coordinator()}
         try:
             receipt = receipt_of(self._options.send(self._held.as_argument(call.row)))
         except LeaseLost:

@@ -48,6 +48,28 @@ def begin(row: TransferRow, facts: TransferFacts) -> Step:
     return _repeat_if_safe(row, facts, is_safe=facts.bank_remembers_key(row))
 
 
+def is_lost(row: TransferRow, coordinator: CoordinatorRecord) -> bool:
+    """Whether the stored record denies a payment only because the database has lost commits."""
+    is_unpaid = row.state not in PAID + PERHAPS_PAID
+    return is_unpaid and row.payment == coordinator.payment and row.fence < coordinator.reported_fence
+
+
+def row_after_loss(row: TransferRow, facts: TransferFacts) -> TransferRow:
+    """Returns the record of a payment that the bank may have, from the coordinator's copy."""
+    coordinator = facts.coordinator
+    next_key = row.key_number + 1 if row.state in (State.REFUSED, State.DENIED) else row.key_number
+    return TransferRow(
+        state=State.BEGUN,
+        amount=coordinator.amount or "0",
+        key_number=max(next_key, coordinator.key_number),
+        sends=SENDS_MAX if coordinator.spent else 0,
+        detail=messages.TRANSFER_RECORD_LOST(),
+        currency=facts.currency or row.currency,
+        payment=row.payment,
+        keyed_at=coordinator.sendable_since,
+    )
+
+
 def after(call: Call, facts: TransferFacts, answer: Answer, text: str | None = None) -> Step:
     """Returns the step that follows a call. `text` is the call's receipt, or its reason."""
     if answer in (Answer.ERROR, Answer.UNAVAILABLE, Answer.NEW_KEY):

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.net.ConnectException;
@@ -39,7 +40,15 @@ class TransfersTest {
             "used", Wire.object().put("reopened", true).put("retried_after", 0),
             "stopped", Wire.object().put("stopped", true),
             "copied", Wire.object().put("payment", 2).put("amount", "60"),
-            "uncopied", Wire.object().put("payment", 2));
+            "uncopied", Wire.object().put("payment", 2),
+            "outdated", begunCopy(2),
+            "paid", begunCopy(2).put("spent", true),
+            "current", begunCopy(1));
+
+    private static ObjectNode begunCopy(long reportedFence) {
+        return Wire.object().put("payment", 1).put("amount", "70").put("reported_fence", reportedFence)
+                .put("sendable_since", Instant.now().getEpochSecond() - 60);
+    }
 
     @TestFactory
     Stream<DynamicTest> transfers() {
@@ -60,6 +69,17 @@ class TransfersTest {
             assertEquals(List.of("begun"), payroll.query("SELECT state FROM leasehold_transfer"));
             assertEquals("ann=70", payroll.send());
             assertEquals(List.of("undecided"), payroll.query("SELECT state FROM leasehold_transfer"));
+        });
+    }
+
+    @Test
+    void aSenderWhoseRecordIsLostInTheCallReportsThatItBegan() {
+        afterRelease(payroll -> {
+            payroll.send(new Sender(transfer -> {
+                payroll.query("DELETE FROM leasehold_transfer");
+                return payroll.accept(transfer);
+            }));
+            assertEquals("begun", payroll.item.transferReport.path("state").asText());
         });
     }
 
@@ -256,7 +276,7 @@ class TransfersTest {
             payroll.send();
             payroll.backend.decisions.obtain("transfers", REFERENCE, true).payload = Wire.object();
         }
-        if (!record.equals("-")) {
+        if (!record.startsWith("-")) {
             storeRecord(payroll, record, 1);
         }
         payroll.kit.forward("transfers");

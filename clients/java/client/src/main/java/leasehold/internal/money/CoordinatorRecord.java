@@ -1,6 +1,7 @@
 package leasehold.internal.money;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import leasehold.internal.text.Messages;
 
 /**
  * What the coordinator remembers of a transfer. A grant's payload has it as {@code transfer}, whose fields
@@ -25,6 +26,24 @@ record CoordinatorRecord(JsonNode fields) {
     /** Returns the time, in epoch seconds, before which no Sender can have sent the payment. */
     long sendableSince() {
         return fields.path("sendable_since").asLong(Long.MAX_VALUE);
+    }
+
+    /** Tells whether the stored record denies a payment only because the database has lost commits. */
+    boolean showsLossOf(TransferRow row) {
+        return row.state().bank == TransferState.Bank.NO && row.payment() == fields.path("payment").asInt()
+                && row.fence() < fields.path("reported_fence").asLong();
+    }
+
+    /** Returns the record of a payment that the bank may have, from this copy. */
+    TransferRow replaceLost(TransferRow row, String currency) {
+        boolean needsNewKey = row.state() == TransferState.REFUSED || row.state() == TransferState.DENIED;
+        int nextKey = needsNewKey ? row.keyNumber() + 1 : row.keyNumber();
+        int keyNumber = Math.max(nextKey, fields.path("key_number").asInt());
+        int sends = fields.path("spent").asBoolean() ? TransferDecision.SENDS_MAX : 0;
+        Long keyedAt = fields.has("sendable_since") ? Long.valueOf(sendableSince()) : null;
+        return new TransferRow(TransferState.BEGUN, fields.path("amount").asText("0"), 0, keyNumber, sends, 0, null,
+                Messages.TRANSFER_RECORD_LOST.of(), currency != null ? currency : row.currency(), row.payment(),
+                keyedAt, null, Stamp.UNKNOWN);
     }
 
     /** After a restore, the record catches up with a payment of which only the coordinator has the amount and key. */

@@ -81,6 +81,8 @@ public final class TransferAttempt {
     private String reasonToWait = Messages.HELD_WHILE_OPEN.of();
     /** This says which of the application's functions has failed, and where. It is null if none has. */
     private String failedCall;
+    /** The record at the call of {@code send}, or null. After a failover, only the coordinator may have it. */
+    private ObjectNode reportAtSend;
 
     public TransferAttempt(Item item, JobStore sealedPeriod, TransferTables tables, SenderOptions options) {
         this.item = item;
@@ -110,7 +112,7 @@ public final class TransferAttempt {
             throw lost;
         } catch (RuntimeException error) { // One of the Sender's own statements has failed, so it may be quoted.
             String firstLine = error.toString().lines().findFirst().orElse("");
-            return TransferOutcome.putOff("its record cannot be used: " + firstLine, DATABASE_DELAY_S);
+            return TransferOutcome.putOff("its record cannot be used: " + firstLine, DATABASE_DELAY_S, reportAtSend);
         }
     }
 
@@ -204,7 +206,9 @@ public final class TransferAttempt {
 
         // A release that both copies have lost may have paid it, so the bank is asked before hold can set it aside.
         boolean mayBePaidInGap = stored == null && isInGap;
-        if (mayBePaidInGap && transfer.dueOrZero().signum() > 0 && bank.hasLookup()) {
+        if (coordinator.showsLossOf(row)) {
+            row = coordinator.replaceLost(row, currency);
+        } else if (mayBePaidInGap && transfer.dueOrZero().signum() > 0 && bank.hasLookup()) {
             return row.withState(TransferState.BEGUN).withAmount(transfer.due(), currency);
         }
         // leasectl writes a record without a fence, and may not have known the currency. During a redo, no plan has it.
@@ -357,6 +361,7 @@ public final class TransferAttempt {
 
     private TransferStep send() {
         item.check();
+        reportAtSend = stored.toReport();
         String receipt;
         try {
             receipt = receiptOf(options.send.call(transfer()));

@@ -15,7 +15,7 @@ public record TransferOutcome(TransferState state, String reason, long delayS, b
         return new TransferOutcome(TransferState.FAILED, reason, 0, true, null);
     }
 
-    static TransferOutcome putOff(String reason, long delayS) {
-        return new TransferOutcome(TransferState.WAITING, reason, delayS, true, null);
+    static TransferOutcome putOff(String reason, long delayS, JsonNode report) {
+        return new TransferOutcome(TransferState.WAITING, reason, delayS, true, report);
     }
 }

@@ -196,6 +196,7 @@ public interface Messages {
     Message APPROVAL_OUTDATED = new Message(null, "{0} is not finished with that seal, so the approval is not recorded");
     Message TRANSFER_STOPPED = new Message(null, "not sent, because an operator has stopped it; only a retry sends it");
     Message TRANSFER_ENQUEUED_AGAIN = new Message(null, "it had left the outbox before the operator's command, so it is enqueued again");
+    Message TRANSFER_RECORD_LOST = new Message(null, "the database has lost its record, as a failover can");
     Message RETURN_OF_SEVERAL = new Message(null, "several payments in this database have the bank's id {0}, so a return needs the reference");
     Message TRANSFER_DISPUTED = new Message(null, "a notice says that the bank has returned it, but has another id than the payment");
     Message TRANSFER_HELD = new Message(null, "not sent yet, because the application holds it; its record has the reason");
