@@ -24,7 +24,6 @@ from shops import shop_on
 from waiting import eventually
 
 CONTRACTS = 2500
-LAST_MONTH = f"{datetime.datetime.now(datetime.UTC).replace(day=1) - datetime.timedelta(1):%Y-%m}"
 WHO = ("--actor", "ann", "--reason", "a test")
 BANK = """
 import leasehold
@@ -92,7 +91,8 @@ def shop(request):
 
 def for_today(program, name):
     """With a first period that has just ended, and a name that the coordinator has not seen."""
-    return program.replace('first="2026-06"', f'first="{LAST_MONTH}"').replace('"royalties"', f'"{name}"')
+    last_month = f"{datetime.datetime.now(datetime.UTC).replace(day=1) - datetime.timedelta(1):%Y-%m}"
+    return program.replace('first="2026-06"', f'first="{last_month}"').replace('"royalties"', f'"{name}"')
 
 
 def test_django__settles_and_then_sends(place, shop, tmp_path):

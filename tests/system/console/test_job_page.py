@@ -2,6 +2,7 @@
 
 import contextlib
 import datetime
+import functools
 import json
 import os
 import pathlib
@@ -27,9 +28,6 @@ pytestmark = [pytest.mark.long, pytest.mark.needs("browser")]
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 JOB = "/job?kind=settlement&job=royalties"
 RELEASE = "/job?kind=settlement&job=send"
-TODAY = datetime.datetime.now(datetime.UTC).replace(hour=0, minute=0, second=0, microsecond=0)
-DAYS = [TODAY - datetime.timedelta(days=ago) for ago in range(1092, 0, -1)]
-NAMES = [f"{day:%Y-%m-%d}" for day in DAYS]
 CLOSED, REDONE, CHANGED, RUNNING = 300, (140, 612, 1003), -9, -4
 HOSTILE = '<img src=x>&"정산'
 AGED = """
@@ -50,10 +48,22 @@ return broken;
 """
 
 
+@functools.cache
+def days():
+    """The date is read when the stage is built, because a long suite may have passed midnight since its collection."""
+    today = datetime.datetime.now(datetime.UTC).replace(hour=0, minute=0, second=0, microsecond=0)
+    return [today - datetime.timedelta(days=ago) for ago in range(1092, 0, -1)]
+
+
+@functools.cache
+def names():
+    return [f"{day:%Y-%m-%d}" for day in days()]
+
+
 def settle_the_past(lane):
     chance = random.Random(1)
-    for no, day in enumerate(DAYS[:RUNNING]):
-        name, at = f"royalties/{NAMES[no]}", (day - rules.BASE).total_seconds() + 87_000
+    for no, day in enumerate(days()[:RUNNING]):
+        name, at = f"royalties/{names()[no]}", (day - rules.BASE).total_seconds() + 87_000
         start = rules.start(name, "billing-2.9f3c51d07a6be842", job="royalties", afresh=True, ttl=3_600_000)
         if no == CLOSED:
             closing = rules.command("settlement", "cancel", name, holder="ann", why="by hand", code="paid_elsewhere")
@@ -92,11 +102,11 @@ def stage(request, postgres, kafka, build):
     with contextlib.closing(rules.Lane(place.database.conninfo)) as lane:
         settle_the_past(lane)
         calendar = json.dumps(
-            {"every": "day", "first": NAMES[0], "next": NAMES[RUNNING], "zone": "UTC", "late_ms": 86_400_000}
+            {"every": "day", "first": names()[0], "next": names()[RUNNING], "zone": "UTC", "late_ms": 86_400_000}
         )
         for name, fields in (
-            (f"royalties/{NAMES[RUNNING]}", {"payload": calendar}),
-            (f"royalties/{NAMES[CHANGED]}", {"code": "changed", "why": "its watched rows have changed"}),
+            (f"royalties/{names()[RUNNING]}", {"payload": calendar}),
+            (f"royalties/{names()[CHANGED]}", {"code": "changed", "why": "its watched rows have changed"}),
             ("fees/2026-05", {"code": "foreign"}),
         ):
             assert lane.outcomes(rules.command("settlement", "report", name, holder="h", **fields)) == "reported"
@@ -108,7 +118,7 @@ def stage(request, postgres, kafka, build):
     stage = Stage(place, lanes=1, console=f"127.0.0.1:{harness.free_port()}")
     start = {"holder": "billing-1.5d02c7e19b44a6f3", "job": "royalties", "ttl_ms": 3_600_000}
     stage.running = stage.as_holder(
-        stage.grant(stage.ask("settlement", "start", f"royalties/{NAMES[RUNNING]}", start)["fence"])
+        stage.grant(stage.ask("settlement", "start", f"royalties/{names()[RUNNING]}", start)["fence"])
     )
     place.wait_idle()
     place.database.query(AGED)
@@ -117,7 +127,7 @@ def stage(request, postgres, kafka, build):
 
 
 def progress(stage, text):
-    stage.ask("settlement", "renew", f"royalties/{NAMES[RUNNING]}", stage.running | {"progress": text})
+    stage.ask("settlement", "renew", f"royalties/{names()[RUNNING]}", stage.running | {"progress": text})
 
 
 @pytest.fixture(scope="module")
@@ -135,11 +145,11 @@ def browser(stage):
 def test_leasectl_and_the_api__give_the_same_periods_and_attempts(stage, console):
     schemas = json.loads((ROOT / "schemas/reports.json").read_text(encoding="utf-8"))["definitions"]
     periods = stage.place.ctl_json("jobs", "royalties", "--limit", "2000")
-    assert [row["period"] for row in periods] == NAMES
+    assert [row["period"] for row in periods] == names()
     assert [row["state"] for row in periods[-5:]] == ["finished", "running", "owed", "owed", "due"]
     assert (periods[CLOSED]["state"], periods[CHANGED]["state"]) == ("closed", "late_change")
-    assert console.rows("periods", job="royalties", before=NAMES[200], limit=200) == periods[:200]
-    name = NAMES[REDONE[0]]
+    assert console.rows("periods", job="royalties", before=names()[200], limit=200) == periods[:200]
+    name = names()[REDONE[0]]
     attempts = stage.place.ctl_json("jobs", "royalties", name)
     assert attempts == console.rows("attempts", lease=f"royalties/{name}")
     assert attempts == stage.place.ctl_json("jobs", f"settlement/royalties/{name}")
@@ -163,15 +173,15 @@ def test_jobs__give_the_whole_command_of_each_choice(stage):
     assert blocked["choices"][0]["command"] == close and close in blocked["last_error"]
 
 
-@pytest.mark.parametrize("lease", [f"royalties/{NAMES[0]}", "fees/2026-05", "never/2026-05"])
+@pytest.mark.parametrize("lease", ["royalties/{first}", "fees/2026-05", "never/2026-05"])
 def test_a_period_without_a_lease__is_called_missing_only_if_nothing_is_known(console, lease):
-    page = console.ask(f"/lease?kind=settlement&lease={lease}")
+    page = console.ask(f"/lease?kind=settlement&lease={lease.format(first=names()[0])}")
     is_unknown = lease.startswith("never")
     assert (page.status == 404, "There is no such lease" in page.text) == (is_unknown, is_unknown)
 
 
 def test_pages__fit_can_be_read_and_break_no_word(browser, console):
-    period = f"/lease?kind=settlement&lease=royalties/{NAMES[REDONE[0]]}"
+    period = f"/lease?kind=settlement&lease=royalties/{names()[REDONE[0]]}"
     pages = {"job": JOB, "fees": "/job?kind=settlement&job=fees", "period": period, "jobs": "/jobs", "overview": "/"}
     pages["release"] = RELEASE
     for look, (size, is_dark) in LOOKS.items():
@@ -191,11 +201,11 @@ def test_pages__fit_can_be_read_and_break_no_word(browser, console):
 
 def test_job_page__has_every_day_and_follows_progress(browser, console, stage):
     browser.look()
-    browser.open(console.url(f"{JOB}&recent={len(NAMES)}"))
+    browser.open(console.url(f"{JOB}&recent={len(names())}"))
     cells = browser.run("return [...document.querySelectorAll('.days a title')].map(title => title.textContent)")
-    assert [cell[:10] for cell in cells] == NAMES
+    assert [cell[:10] for cell in cells] == names()
     boxes = browser.run("return [...document.querySelectorAll('.days rect')].map(one => one.getBoundingClientRect())")
-    assert len({(box["x"], box["y"]) for box in boxes}) == len(NAMES)
+    assert len({(box["x"], box["y"]) for box in boxes}) == len(names())
     assert re.findall("^[A-Z][a-z. ]+(?= last)", browser.text(".plots"), re.M) == [
         "Duration",
         "Total amount",
@@ -208,7 +218,7 @@ def test_job_page__has_every_day_and_follows_progress(browser, console, stage):
     browser.driver.execute_cdp_cmd("Browser.grantPermissions", {"permissions": ["clipboardReadWrite"]})
     (change,) = stage.place.ctl_json("stuck", "--problem", "late_change")
     command = change["choices"][0]["command"]
-    assert f" settlement/royalties/{NAMES[CHANGED]} " in command
+    assert f" settlement/royalties/{names()[CHANGED]} " in command
     eventually(lambda: browser.run("return navigator.clipboard.readText()") == command)
     browser.run("document.querySelectorAll('.days a')[arguments[0]].focus()", REDONE[0])
     browser.driver.switch_to.active_element.click()

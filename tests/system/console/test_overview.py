@@ -23,7 +23,6 @@ pytestmark = [pytest.mark.long, pytest.mark.needs("browser")]
 
 FAILING = 200
 HOSTILE = "<img src=x>&\"정산 '$(id)"
-TODAY = datetime.datetime.now(datetime.UTC).date()
 BLOCKED = "/lease?kind=settlement&lease=fees/2026-05"
 PAGES = {
     "overview": "/",
@@ -58,6 +57,7 @@ def owes(job, first, zone="Asia/Seoul"):
 
 
 def fail_jobs(lane):
+    today = datetime.datetime.now(datetime.UTC).date()
     for no in range(FAILING):
         grant = lane.grant_of(rules.start(f"label-{no:03}/2026-06", job=f"label-{no:03}"))
         lane.decide(grant.says("fail", why="connection to db-2:3306 was refused", retry=True))
@@ -65,8 +65,8 @@ def fail_jobs(lane):
     lane.decide(lane.grant_of(rules.start("fees/2026-05", job="fees")).says("release", rolled_back=True))
     lane.decide(report("fees/2026-05", code="foreign", why="payout.period has 40 rows that the job did not write"))
     lane.decide(report(f"{HOSTILE}/2026-04", code="changed", why=HOSTILE))
-    lane.decide(owes("streams", "2000-01-01"), owes("royalties", TODAY - datetime.timedelta(days=4), "UTC"))
-    lane.decide(owes("us-payouts", TODAY, "America/New_York"))
+    lane.decide(owes("streams", "2000-01-01"), owes("royalties", today - datetime.timedelta(days=4), "UTC"))
+    lane.decide(owes("us-payouts", today, "America/New_York"))
     lane.query("UPDATE lease.calendar SET zone = 'US/Legacy' WHERE job = 'us-payouts'")
     lane.query(ITEMS)
     lane.commit()
