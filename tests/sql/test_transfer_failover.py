@@ -10,7 +10,7 @@ from test_transfer_facts import KIND, attempt, forward, new_serial, operate
 
 pytestmark = pytest.mark.default
 
-RECORD = {"amount": "70", "payment": 1}
+RECORD = {"amount": "70", "payment": 1, "fence": 1}
 
 
 def remembered(lane, at=0):
@@ -27,7 +27,7 @@ def last_fence(lane):
 def test_report_that_the_bank_may_have_paid__outdates_each_older_record(lane, state, spent):
     forward(lane)
     attempt(lane, "release", RECORD | {"state": state})
-    expected = {"reported_fence": last_fence(lane)} | spent
+    expected = {"reported_fence": 1} | spent
     assert [remembered(lane), remembered(lane)] == [expected, expected]
 
 
@@ -75,3 +75,13 @@ def test_transfer_that_has_ended_before_a_failover__is_attempted_once_more(lane,
     assert forward(lane, serial=serial, at=4) == "requested"
     end(at=5)
     assert forward(lane, serial=serial, at=6) == "final"
+
+
+def test_transfer_whose_sender_reports_no_fence__is_not_attempted_again(lane):
+    """A Sender of 0.9.0 would take a lost record for an unpaid transfer."""
+    serial = new_serial()
+    announce(lane, 0)
+    forward(lane, serial=serial)
+    attempt(lane, "finish", {"state": "sent", "amount": "70", "payment": 1}, at=1)
+    announce(lane, 2, server="2", was="1")
+    assert forward(lane, serial=serial, at=3) == "final"

@@ -149,7 +149,7 @@ def test_sender_whose_record_is_lost_in_the_call__reports_that_it_began(payroll)
     payroll.release()
     payroll.kit.work("transfers", handle)
     verb, ending = items[0]._verdict
-    assert (verb, ending["transfer"]["state"]) == ("release", "begun")
+    assert (verb, ending["transfer"]["state"], ending["transfer"]["fence"]) == ("release", "begun", items[0].fence)
 
 
 def test_sender_with_a_successor__does_not_send(payroll):

@@ -7,7 +7,8 @@ SET LOCAL ROLE lease_owner;
 -- a reason. A name is unknown if the serial that would tell may have been purged, or lost in a restore. `final` has the reason
 -- 'not_begun' if the item was cancelled before its first grant. So has a transfer that stays stopped, unless nothing is due.
 -- A repeat begins something only for two transfers. One was cancelled, and may still have a return to book. The other was
--- granted before its outbox came to the present server, so a failover may have lost what its Sender wrote.
+-- granted before its outbox came to the present server, so a failover may have lost what its Sender wrote. That needs
+-- a reported fence, without which the next Sender would not notice the loss, and would pay again.
 CREATE OR REPLACE FUNCTION lease.judge_serials(c lease.input, k lease.kind, p_at timestamptz)
 RETURNS TABLE (no int, verdict text, reason text) LANGUAGE plpgsql AS $$
 DECLARE
@@ -37,8 +38,8 @@ BEGIN
                                            THEN lease.stays_stopped(lease.read_transfer(x)) END AS is_stopped,
                                       CASE WHEN x.state = 'cancelled' AND lease.is_transfer(x)
                                            THEN lease.may_have_return_to_book(lease.read_transfer(x))
-                                           WHEN x.since < v_moved_at AND lease.is_transfer(x)
-                                           THEN x.state = 'finished' OR lease.is_resting(x) END AS needs_sender
+                                           WHEN x.since < v_moved_at AND (x.state = 'finished' OR lease.is_resting(x)) AND lease.is_transfer(x)
+                                           THEN (lease.read_transfer(x)).reported_fence IS NOT NULL END AS needs_sender
                                  FROM lease.lease x
                                 WHERE x.lease = coalesce(b.bundle, u.name) AND x.kind = k.kind LIMIT 1) l ON true
            WHERE u.serial IS NOT NULL OFFSET 0) q;

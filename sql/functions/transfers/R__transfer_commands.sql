@@ -18,7 +18,7 @@ BEGIN
   t.unanswered_fence := NULL;
   IF c.transfer IS NOT NULL THEN
     t := lease.with_report(t, c.transfer::json, false);
-    t.reported_fence := greatest(t.reported_fence, (d.lease).fence);
+    t.reported_fence := greatest(t.reported_fence, substring(c.transfer::json ->> 'fence' FROM '^[0-9]{1,16}$')::bigint);
     -- An operator has stopped it in the application's database, before it had an item.
     t.is_stopped := t.is_stopped OR (c.code IN ('dropped', 'withheld') AND c.transfer::json ->> 'verdict' = 'stopped') IS TRUE;
   ELSIF (d.lease).ended_at IS NULL THEN

@@ -262,6 +262,7 @@ class TransferAttempt:
             key_number=row.key_number,
             keyed_at=row.keyed_at,
             verdict=row.verdict,
+            fence=row.fence,
         )
 
 

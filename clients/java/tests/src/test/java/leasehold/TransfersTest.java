@@ -80,6 +80,7 @@ class TransfersTest {
                 return payroll.accept(transfer);
             }));
             assertEquals("begun", payroll.item.transferReport.path("state").asText());
+            assertEquals(payroll.item.fence(), payroll.item.transferReport.path("fence").asLong());
         });
     }
 

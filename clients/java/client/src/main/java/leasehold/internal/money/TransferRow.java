@@ -135,6 +135,6 @@ public record TransferRow(TransferState state, String amount, long fence, int ke
     ObjectNode toReport() {
         return Wire.object().put("state", state.text()).put("amount", amount).put("currency", currency)
                 .put("payment", payment).put("key_number", keyNumber).put("keyed_at", keyedAt)
-                .put("verdict", verdict);
+                .put("verdict", verdict).put("fence", fence);
     }
 }
