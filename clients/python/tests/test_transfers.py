@@ -152,6 +152,18 @@ def test_sender_whose_record_is_lost_in_the_call__reports_that_it_began(payroll)
     assert (verb, ending["transfer"]["state"], ending["transfer"]["fence"]) == ("release", "begun", items[0].fence)
 
 
+def test_sender_whose_connection_is_lost_in_the_call__uses_no_attempt(payroll):
+    def connect():
+        connections.append(payroll.connect())
+        return connections[-1]
+
+    connections = []
+    payroll.seal("ann 70")
+    payroll.release()
+    sender = leasehold.Sender(lambda _: connections[-1].close(), database=connect)
+    assert payroll.kit.work("transfers", sender) == {"released": 1}
+
+
 def test_sender_with_a_successor__does_not_send(payroll):
     payroll.seal("ann 70")
     payroll.release()

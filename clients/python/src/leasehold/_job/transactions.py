@@ -55,6 +55,8 @@ class Transactions:
         self.source = source
         self._own: Any = None
         """The connection that this object has opened, if its source is a function."""
+        self._own_driver: Any = None
+        """It is kept, because a connection that was lost no longer tells its driver."""
 
     @property
     def sees_writes(self) -> bool:
@@ -67,8 +69,8 @@ class Transactions:
             return sql.is_from(opened.driver, "sqlite3")
 
     def close(self) -> None:
-        if self._own is not None and not block.is_in_test(sql.driver_of(self._own)):
-            self._own.close()
+        if self._own is not None and not block.is_in_test(self._own_driver):
+            sql.quietly(self._own.close)
 
     def begin(self, attempt: Attempt | None = None) -> contextlib.AbstractContextManager[OpenTransaction]:
         """Begins a transaction. If an attempt is given, the commit needs its lease and an unchanged basis."""
@@ -125,7 +127,7 @@ class Transactions:
     @contextlib.contextmanager
     def _of_driver(self, attempt: Attempt | None) -> Iterator[OpenTransaction]:
         self._own = self._own or self.source()
-        driver = sql.driver_of(self._own)
+        self._own_driver = driver = sql.driver_of(self._own)
         try:
             with _working(attempt), block.transaction(attempt or stand_in({}), driver):
                 yield OpenTransaction(self._own, driver, driver)
