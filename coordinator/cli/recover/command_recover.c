@@ -114,7 +114,8 @@ static enum cli_exit run_stages(struct recover *recover) {
     if (!recover->is_waiting) {
         cli_note(recover->cli, "done: the two databases agree. Book any lost corrections that are left. Once the "
                                "workers are idle, record each return on the bank's statement that 'leasectl books "
-                               "payments' lacks. Read 'leasectl stuck' after each job's next call");
+                               "payments' lacks. Payees may still be unpaid, so read 'leasectl stuck' now, and after "
+                               "each job's next call");
         return CLI_YES;
     }
     if (!recover_is_plan(recover))

@@ -86,6 +86,20 @@ static bool confirm_all(struct recover *recover, const char *kind, const struct 
     return is_ok;
 }
 
+static void print_undecided(struct cli *cli, const struct db_result *rows) {
+    static const struct output_column columns[] = {
+        {"amount", "AMOUNT", OUTPUT_AMOUNT, OUTPUT_EVERYWHERE},
+        {"transfer", "TRANSFER", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    };
+    struct output output;
+    output_begin(&output, cli->out, cli->format, cli->colored, columns, sizeof columns / sizeof *columns);
+    for (size_t i = 0; i < db_rows(rows); i++)
+        if (*db_text(rows, i, IS_UNDECIDED, NULL) == '1')
+            output_row(&output, (const char *const[]){db_text(rows, i, AMOUNT, NULL), db_text(rows, i, NAME, NULL)});
+    output_end(&output);
+    fflush(cli->out);
+}
+
 bool unbooked_report(struct recover *recover, const char *kind) {
     struct db_result *rows = NULL;
     if (!read_unbooked(recover, kind, &rows))
@@ -99,16 +113,17 @@ bool unbooked_report(struct recover *recover, const char *kind) {
         is_ok = confirm_all(recover, kind, rows);
         undecided = 0;
     }
-    if (undecided > 0)
+    if (undecided > 0) {
+        print_undecided(recover->cli, rows);
         recover_ask(recover,
-                    "%zu transfers were sent after the backup, and no find has seen them. 'leasectl stuck --problem "
-                    "transfer_undecided' lists those that nobody has dismissed. If the bank has made them all, add "
-                    "--confirm-sent; decide any other first. A payment that only wrote to the restored database, or to "
-                    "a batch file that you have not uploaded, was not made",
+                    "these %zu transfers were sent after the backup or the replica's last commit, and no find has seen "
+                    "them. If the bank has made them all, add --confirm-sent; decide any other first. A payment that "
+                    "only wrote to the restored database, or to a batch file that you have not uploaded, was not made",
                     undecided);
+    }
     if (unbooked > undecided)
-        recover_ask(recover, "%slet the workers book %zu payments again", waits_for_periods ? "after that, " : "",
-                    unbooked - undecided);
+        recover_ask(recover, "%slet the workers book %zu payments again. Without a find, they leave them to you",
+                    waits_for_periods ? "after that, " : "", unbooked - undecided);
     db_result_free(rows);
     return is_ok;
 }

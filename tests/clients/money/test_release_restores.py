@@ -68,7 +68,9 @@ def test_restore__pays_nobody_again_although_the_bank_has_forgotten_its_keys(mon
     month.payer.work(month.kind, lookup)
     if lookup == "no":
         month.await_counts(undecided=3)
-        assert "3 transfers were sent after the backup" in month.ctl("recover", *WHO).check(NO).err
+        asked = month.ctl("recover", "-o", "json", *WHO).check(NO)
+        assert "3 transfers were sent after the backup" in asked.err
+        assert [row["transfer"].rpartition("/")[0] for row in asked.json] == [month.run] * 3
         month.ctl("recover", "--confirm-sent", *WHO).check(NO)
     eventually(lambda: len(month.app.query("SELECT * FROM booked")) == 3, 60, every=0.2)
     month.await_counts(sent=3)
