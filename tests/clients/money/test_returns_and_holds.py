@@ -145,7 +145,8 @@ def test_currencies__are_sealed_and_never_added_up(month):
     month.redo({"KRWann": 7000, "USDann": 70, "USDbo": 5}, **CURRENCY)
     month.release()
     month.await_counts(sent=2, refused=1)
-    assert unpaid(month)["bo/USD"][1].endswith("500 JPY was sent") and month.differences() == {"bo/JPY": "-500"}
+    assert unpaid(month)["bo/USD"][1].endswith("500 JPY was sent [currency_moved]")
+    assert month.differences() == {"bo/JPY": "-500"}
     assert month.received() == {"ann/KRW": [7000], "ann/USD": [70], "bo/JPY": [500]}
     assert month.bank.currencies[f"{month.run}/ann/USD"] == "USD"
 
