@@ -56,7 +56,7 @@ $$;
 -- server has fallen silent and little was lost; the forwarder may vouch for that with p_was. So is the upgrade of an outbox
 -- that had no identity. Idle forwarders announce every 10 seconds.
 -- At another address, it may as well be a copy of the server that was made while the original's forwarder was stopped.
--- In a kind with transfers, any loss counts, because a Sender would pay again if a payment's record is missing.
+-- In a kind with transfers, any loss counts, because it may include a release or an export, which no Sender would notice.
 -- With p_resumes, it has transfers that another installation was given. That one knew which were refused or paused, and a
 -- Sender would take each new item for an operator's retry.
 DROP FUNCTION IF EXISTS lease.admit_source(lease.outbox_source, text);
