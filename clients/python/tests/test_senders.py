@@ -166,7 +166,8 @@ def test_coordinator__gets_the_record_of_a_later_payment_without_its_texts(relea
     released.kit.retry("transfers", REFERENCE)
     failures = released.listen("fail")
     released.send(refuse)
-    assert failures[-1]["transfer"] == {"state": "refused", "amount": "70", "payment": 2, "key_number": 0}
+    record = {"state": "refused", "amount": "70", "payment": 2, "key_number": 0}
+    assert failures[-1]["transfer"] == record | {"fence": int(*stored(released, "fence"))}
     assert reason(released) == "refused, and nothing was paid [transfer_refused]"
 
 
