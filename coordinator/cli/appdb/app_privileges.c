@@ -26,7 +26,7 @@ static const struct app_privilege postgresql[] = {
     {APP_USE_TRANSFERS, WRITE, "TABLE", "leasehold_approval, leasehold_account, leasehold_entry, leasehold_statement"},
     {EITHER_END, "USAGE", "SCHEMA", "lease_outbox"},
     {EITHER_END, "SELECT", "TABLE", "lease_outbox.item, lease_outbox.fate"},
-    {APP_USE_TRANSFERS, "SELECT", "TABLE", "lease_outbox.decision"},
+    {APP_USE_TRANSFERS, "SELECT", "TABLE", "lease_outbox.decision, lease_outbox.source"},
     {EITHER_END, "EXECUTE", "FUNCTION", "lease_outbox.version, lease_outbox.status"},
     {APP_USE_OUTBOX, "EXECUTE", "FUNCTION",
      "lease_outbox.enqueue, lease_outbox.enqueue_all, lease_outbox.withdraw, lease_outbox.reference, "

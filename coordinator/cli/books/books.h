@@ -1,5 +1,5 @@
 /* What the commands `leasectl books` share: a sealed job in the application's database, and perhaps one of its periods.
- * They need neither the coordinator nor Kafka. docs/reference/transfer-record.md describes the tables. */
+ * Only an export needs the coordinator. docs/reference/transfer-record.md describes the tables. */
 #ifndef LEASE_CLI_BOOKS_H
 #define LEASE_CLI_BOOKS_H
 

@@ -6,6 +6,7 @@
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/appdb/transfer_record.h"
 #include "coordinator/cli/books/books.h"
+#include "coordinator/cli/books/export_mark.h"
 #include "coordinator/cli/books/lost_export.h"
 #include "coordinator/cli/cli_query.h"
 #include "coordinator/cli/commands.h"
@@ -27,6 +28,8 @@ struct export {
     struct document *plan;
     const char *run;
     struct buf kind; /* of the transfers */
+    char new_file[CLOCK_TEXT_SIZE];
+    bool is_unprinted; /* The new file has transfers, which count as paid. */
     struct error error;
 };
 
@@ -165,7 +168,7 @@ static bool take_due_amounts(struct export *export) {
     return is_ok;
 }
 
-/* One transfer passes the outbox again. The forwarder then notices a restore that loses the export. */
+/* One transfer passes the outbox again, so that the forwarder writes its next mark at once. */
 static bool leave_trace(struct export *export, const char *reference) {
     struct transfer_record record = {0};
     struct app_db *db = export->books->db;
@@ -218,25 +221,41 @@ static bool note_rest(struct export *export) {
     return is_ok;
 }
 
+static bool await_mark(struct export *export, enum export_mark wanted) {
+    return export_mark_await(export->cli, export->books->db, buf_text(&export->kind), wanted, &export->error);
+}
+
 /* The file's name is printed before its lines, so that a list which is lost can be printed again. */
 static bool make_file(struct export *export, size_t *ret_count) {
     const char *confirmed = arguments_text(&export->cli->arguments, "new-account");
-    char file[CLOCK_TEXT_SIZE];
+    const char *file = export->new_file;
     struct buf first = BUF_INIT;
-    clock_format(clock_wall_us(), file);
+    clock_format(clock_wall_us(), export->new_file);
     bool is_ok = books_read_released(export->books, &export->plan, &export->error) && find_kind(export) &&
                  books_require_live_outbox(export->books->db, buf_text(&export->kind), &export->error) &&
-                 require_workers_done(export) && (confirmed == NULL || accept_account(export, confirmed)) &&
-                 take_due_amounts(export) && take(export, file) &&
+                 require_workers_done(export) && await_mark(export, EXPORT_MARK_ANY) &&
+                 (confirmed == NULL || accept_account(export, confirmed)) && take_due_amounts(export) &&
+                 take(export, file) &&
                  books_read_text(export->books->db, "books/export_first", (const char *const[]){export->run, file}, 2,
                                  &first, &export->error);
     if (is_ok && first.size > 0) {
         cli_note(export->cli, "these transfers now count as paid, so upload them. To print them again, add --file %s",
                  file);
-        is_ok = leave_trace(export, first.data) && print(export, file, ret_count);
+        is_ok =
+            leave_trace(export, first.data) && await_mark(export, EXPORT_MARK_NEWER) && print(export, file, ret_count);
+        export->is_unprinted = !is_ok;
     }
     buf_release(&first);
     return is_ok && note_rest(export);
+}
+
+static enum cli_exit fail_unprinted(struct export *export) {
+    struct buf advice = BUF_INIT;
+    buf_appendf(&advice, "upload nothing of this output. Once that is mended, print the list with --file %s",
+                export->new_file);
+    enum cli_exit code = cli_fail(export->cli, CLI_TEMPORARY, buf_text(&advice), "%s", export->error.message);
+    buf_release(&advice);
+    return code;
 }
 
 static bool has_lost_export(struct export *export, bool *ret_has_any) {
@@ -294,6 +313,8 @@ static enum cli_exit act(struct cli *cli, struct books *books) {
         cli_note(cli, "this is an earlier file, so upload it only if the bank does not have it");
     document_free(export.plan);
     buf_release(&export.kind);
+    if (export.is_unprinted)
+        return fail_unprinted(&export);
     if (!is_ok)
         return books_fail(cli, &export.error);
     if (count == 0)
@@ -319,7 +340,7 @@ const struct cli_command command_books_export = {
         "lists them until you have read the bank's statement, and given --sent or --not-sent. Both only record that.\n"
         "\n"
         "Exit code 1: the period is not released, its workers are not done, or nothing is left to list.\n"
-        "Needs the application's database.\n",
+        "Needs the application's database. A new file also needs Leasehold's, and a running forwarder.\n",
     .examples = "$ leasectl books export settlement/royalties/2026-06 -o tsv\n  prints June's file for the bank\n",
     .options =
         (const struct argument_option[]){

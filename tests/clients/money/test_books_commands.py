@@ -2,11 +2,12 @@
 
 import datetime
 import json
+import re
 from pathlib import Path
 
 import pytest
 
-from leasectl import NO, USAGE, YES
+from leasectl import NO, TEMPORARY, USAGE, YES
 from payers import KIND, leasehold, payer_of
 from rule_tables import rows as rules
 from sealed_months import WHO, sealed
@@ -455,6 +456,45 @@ def test_batch_file__waits_for_an_answer_after_a_reconciliation(month):
     month.app.query("UPDATE leasehold_transfer SET receipt = '~file', verdict = NULL, amount = '3' WHERE payee > 'bo'")
     month.ctl("outbox", "restored", month.kind, "--since", before_export, *WHO).check(YES)
     assert payments(month) == [("ann", "paid", "1"), ("bo", "paid", "20"), ("cy", "unknown", "30")]
+
+
+@pytest.mark.default_for("postgresql")
+def test_batch_file__is_printed_only_once_its_loss_would_be_noticed(month):
+    """test_promoted_replica.py has a real failover."""
+
+    def move_mark(microseconds):
+        marks = "leasehold_source" if month.app.is_mysql else "lease_outbox.source"
+        month.app.query(f"UPDATE {marks} SET mark = mark + %s WHERE kind = %s", microseconds, month.kind)
+
+    sealed(month, {"ann": 1})
+    pay(month, "file", sent=1)
+    month.app.forwarding.kill()
+    try:
+        move_mark(-60_000_000)
+        assert "lacks commits" in books(month, "export").check(NO).err
+        move_mark(60_000_000)
+        assert payments(month) == [("ann", "unexported", "1")]
+
+        export = month.ctl.start("books", "export", month.run, "-o", "json")
+        assert any(b"waiting for the forwarder" in line for line in export.stderr)
+        assert payments(month) == [("ann", "paid", "1")]
+    finally:
+        month.app.forwarding = month.app.forwarder(month.place)
+    printed, _ = export.communicate(timeout=60)
+    assert (export.returncode, [row["payee"] for row in json.loads(printed)]) == (YES, ["ann"])
+
+
+def test_batch_file__says_how_to_print_it_if_the_forwarder_stays_away(month):
+    sealed(month, {"ann": 1})
+    pay(month, "file", sent=1)
+    month.app.forwarding.kill()
+    try:
+        unprinted = books(month, "export").check(TEMPORARY)
+    finally:
+        month.app.forwarding = month.app.forwarder(month.place)
+    assert unprinted.out == "" and "has not heard from a forwarder" in unprinted.err
+    (name,) = re.findall(r"print the list with --file (\S+)", unprinted.err)
+    assert [row["payee"] for row in books(month, "export", "--file", name).check(YES).json] == ["ann"]
 
 
 @pytest.mark.default_for("postgresql")

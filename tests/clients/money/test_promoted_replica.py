@@ -114,6 +114,24 @@ def test_replica_that_lacks_a_mark__is_suspended_until_recover(month, pair, repl
     confirm_payments(month, tmp_path)
 
 
+def test_export_just_before_a_failover__is_not_repeated(month, pair, replica):
+    month.earn(PAYEES)
+    release(month, "2026-06")
+    month.payer.work(month.kind, "file")
+    await_empty_outbox(month)
+    month.payer.stop()
+    export = ["books", "export", month.run, "-o", "json"]
+    pair.stop_replicating()
+    month.ctl(*export).check(YES)
+
+    fail_over(month, replica)
+    assert "leasectl recover" in month.ctl(*export).check(NO).err
+    month.ctl("recover", *WHO).check(NO)
+    month.app.forwarder(month.place)
+    assert "may have listed 3 transfers" in month.ctl("recover", *WHO).check(NO).err
+    assert "may have listed 3 transfers" in month.ctl(*export).check(NO).err
+
+
 def forward_from_new_address(month):
     """The forwarder is a new one, so the replica may as well be a copy. The operator runs what its log says."""
     forwarder = month.app.forwarder(month.place)
