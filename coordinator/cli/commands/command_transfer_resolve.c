@@ -135,6 +135,29 @@ static enum cli_exit fail_without_amount(struct cli *cli, const struct verdict *
                     "a restore has lost the amount of %s", verdict->reference);
 }
 
+/* Appends the end of the time that both copies have lost, if the transfer may have been paid in it. */
+static bool read_gap(const struct verdict *verdict, struct buf *until, struct error *error) {
+    struct buf run = BUF_INIT;
+    transfer_record_append_run(verdict->reference, &run);
+    bool is_ok = periods_read_gap(verdict->db, buf_text(&run), until, error);
+    buf_release(&run);
+    return is_ok;
+}
+
+/* Returns CLI_YES if the record's amount is the one that was sent. After two losses, a redo may have come before or
+ * after the payment. A Sender then erases the amount, but a stopped transfer reaches none. */
+static enum cli_exit check_recorded_amount(struct cli *cli, const struct verdict *verdict) {
+    const struct transfer_record *record = &verdict->record;
+    bool was_redone = record->due.size > 0 && strcmp(buf_text(&record->due), buf_text(&record->amount)) != 0;
+    struct buf until = BUF_INIT;
+    struct error error;
+    if (was_redone && !read_gap(verdict, &until, &error))
+        return books_fail(cli, &error);
+    bool is_unknown = lacks_amount(verdict) || until.size > 0;
+    buf_release(&until);
+    return is_unknown ? fail_without_amount(cli, verdict) : CLI_YES;
+}
+
 /* Stores --sent or --not-sent. */
 static enum cli_exit store_answer(struct cli *cli, struct verdict *verdict) {
     struct transfer_record *record = &verdict->record;
@@ -142,8 +165,9 @@ static enum cli_exit store_answer(struct cli *cli, struct verdict *verdict) {
     if (is_by_hand && !is(verdict, "sent"))
         return cli_fail(cli, CLI_NO, "give --sent, and what was paid as --amount", "%s was paid by other means",
                         verdict->reference);
-    if (is(verdict, "sent") && lacks_amount(verdict) && verdict->amount == NULL)
-        return fail_without_amount(cli, verdict);
+    enum cli_exit code = is(verdict, "sent") && verdict->amount == NULL ? check_recorded_amount(cli, verdict) : CLI_YES;
+    if (code != CLI_YES)
+        return code;
     const struct transfer_answer answer = {.state = verdict->type->to,
                                            .verdict = is_by_hand ? "paid_elsewhere" : verdict->type->name,
                                            .amount =
@@ -279,11 +303,10 @@ static enum cli_exit check_gap(struct cli *cli, const struct verdict *verdict) {
                         transfer_record_is(record, "held") || strcmp(buf_text(&record->verdict), "stopped") == 0;
     if (!lacks_answer || arguments_has(&cli->arguments, "checked"))
         return CLI_YES;
-    struct buf run = BUF_INIT, until = BUF_INIT;
+    struct buf until = BUF_INIT;
     struct error error;
     enum cli_exit code = CLI_YES;
-    transfer_record_append_run(verdict->reference, &run);
-    if (!periods_read_gap(verdict->db, buf_text(&run), &until, &error))
+    if (!read_gap(verdict, &until, &error))
         code = books_fail(cli, &error);
     else if (until.size > 0)
         code = cli_fail(cli, CLI_NO,
@@ -292,7 +315,6 @@ static enum cli_exit check_gap(struct cli *cli, const struct verdict *verdict) {
                         "stopped. Without find, add --checked with its --amount and --receipt",
                         "%s may have been paid after the backup, and nothing records what was sent until %s",
                         verdict->reference, buf_text(&until));
-    buf_release(&run);
     buf_release(&until);
     return code;
 }

@@ -33,6 +33,7 @@ SAMPLES = [
     ("redo-forgotten", "python on postgresql", 0),
     ("paused", "python on postgresql", 0),
     ("both-lost", "python on postgresql", 0),
+    ("both-lost-after-a-redo", "python on mariadb", 0),
     ("both-lost-when-sealed", "java on mariadb", 0),
     ("paid-by-hand-in-a-redo", "java on postgresql", 0),
     ("cancelled-and-dismissed", "python on postgresql", 0),

@@ -288,21 +288,47 @@ def test_payment_by_hand_and_stop__count_before_the_release(month):
     month.await_counts(sent=4)
 
 
+@pytest.fixture
+def end_gap_at(month):
+    """Notes that both copies have lost what was sent until that time."""
+
+    def write_note(time):
+        month.app.query("DELETE FROM leasehold_job WHERE run = '~lost'")
+        month.app.query(
+            "INSERT INTO leasehold_job (run, part, fence, commits, state, last_position)"
+            " VALUES ('~lost', 'lost', 0, 0, 'done', %s)",
+            json.dumps({"since": 1, "until": time}),
+        )
+
+    yield write_note
+    month.app.query("DELETE FROM leasehold_job WHERE run = '~lost'")
+
+
 @pytest.mark.default_for("postgresql")
-def test_payment_by_hand__needs_the_statement_if_both_copies_may_have_lost_a_payment(month, request):
+def test_verdict__needs_the_amount_if_both_copies_may_have_lost_a_redo(month, end_gap_at):
+    def confirm(payee, *more):
+        return month.ctl("transfer", "resolve", transfer(month, payee), "--sent", *more, *WHO)
+
+    month.bank.fate, month.bank.forgets = lambda _: "unanswered", True
+    sealed(month, {"ann": 7, "bo": 7, "cy": 7})
+    pay(month, undecided=3)
+    month.app.query("UPDATE leasehold_transfer SET amount = '6' WHERE run = %s AND payee <> 'cy'", month.run)
+    confirm("ann").check(YES)
+
+    end_gap_at("2999-01-01T00:00:00Z")
+    assert "--amount" in confirm("bo").check(NO).err
+    confirm("bo", "--amount", 7).check(YES)
+    confirm("cy").check(YES)
+    assert payments(month) == [("ann", "paid", "6"), ("bo", "paid", "7"), ("cy", "paid", "7")]
+
+
+@pytest.mark.default_for("postgresql")
+def test_payment_by_hand__needs_the_statement_if_both_copies_may_have_lost_a_payment(month, end_gap_at):
     def by_hand(payee, *more):
         return month.ctl("transfer", "resolve", transfer(month, payee), "--paid-elsewhere", "--amount", 7, *more, *WHO)
 
-    def end_gap_at(time):
-        note = json.dumps({"since": 1, "until": time})
-        month.app.query("UPDATE leasehold_job SET last_position = %s WHERE run = '~lost'", note)
-
     sealed(month, {"ann": 7, "bo": 7, "cy": 7})
     assert month.release() == "finished"
-    month.app.query(
-        "INSERT INTO leasehold_job (run, part, fence, commits, state) VALUES ('~lost', 'lost', 0, 0, 'done')"
-    )
-    request.addfinalizer(lambda: month.app.query("DELETE FROM leasehold_job WHERE run = '~lost'"))
     end_gap_at("2026-06-15T00:00:00Z")
     by_hand("ann").check(YES)
 
