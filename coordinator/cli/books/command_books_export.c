@@ -29,7 +29,8 @@ struct export {
     const char *run;
     struct buf kind; /* of the transfers */
     char new_file[CLOCK_TEXT_SIZE];
-    bool is_unprinted; /* The new file has transfers, which count as paid. */
+    bool is_unprinted;  /* The new file has transfers, which count as paid. */
+    bool awaits_answer; /* A lost export may have listed some transfers. */
     struct error error;
 };
 
@@ -213,7 +214,8 @@ static bool note_rest(struct export *export) {
                  left.data);
     json_t *questions = json_build_array();
     is_ok = is_ok && lost_export_read_questions(export->books->db, export->run, questions, &export->error);
-    if (json_array_size(questions) > 0)
+    export->awaits_answer = json_array_size(questions) > 0;
+    if (export->awaits_answer)
         cli_note(export->cli, "%s", json_string_value(json_array_get(questions, 0)));
     json_decref(questions);
     buf_release(&left);
@@ -239,7 +241,7 @@ static bool make_file(struct export *export, size_t *ret_count) {
                  books_read_text(export->books->db, "books/export_first", (const char *const[]){export->run, file}, 2,
                                  &first, &export->error);
     if (is_ok && first.size > 0) {
-        cli_note(export->cli, "these transfers now count as paid, so upload them. To print them again, add --file %s",
+        cli_note(export->cli, "these transfers now count as paid. If you lack their list, print it with --file %s",
                  file);
         is_ok =
             leave_trace(export, first.data) && await_mark(export, EXPORT_MARK_NEWER) && print(export, file, ret_count);
@@ -251,7 +253,9 @@ static bool make_file(struct export *export, size_t *ret_count) {
 
 static enum cli_exit fail_unprinted(struct export *export) {
     struct buf advice = BUF_INIT;
-    buf_appendf(&advice, "upload nothing of this output. Once that is mended, print the list with --file %s",
+    buf_appendf(&advice,
+                "this output is incomplete, and no new export lists these payees. Once the cause is mended, "
+                "print the list with --file %s",
                 export->new_file);
     enum cli_exit code = cli_fail(export->cli, CLI_TEMPORARY, buf_text(&advice), "%s", export->error.message);
     buf_release(&advice);
@@ -317,8 +321,11 @@ static enum cli_exit act(struct cli *cli, struct books *books) {
         return fail_unprinted(&export);
     if (!is_ok)
         return books_fail(cli, &export.error);
+    if (count == 0 && export.awaits_answer)
+        return cli_fail(cli, CLI_NO, NULL, "nothing was exported");
     if (count == 0)
-        return cli_fail(cli, CLI_NO, "'leasectl books payments' has each payment's file as its receipt",
+        return cli_fail(cli, CLI_NO,
+                        "to print an earlier file, give --file with its receipt in 'leasectl books payments'",
                         file != NULL ? "that file has no transfer" : "no transfer waits for a batch file");
     return CLI_YES;
 }

@@ -61,7 +61,7 @@ static bool compare(struct db *coordinator, struct app_db *db, struct marks *mar
     return marks->written >= marks->heard ||
            error_set(error, ERROR_REJECT, "books",
                      "this database lacks commits, so it may lack an export. Export nothing from a copy or a replica. "
-                     "After a restore or a failover, run 'leasectl recover'");
+                     "After a restore or a failover, run 'leasectl recover --actor NAME --reason TEXT'");
 }
 
 static bool poll_until_above(struct cli *cli, struct db *coordinator, struct app_db *db, struct marks *marks,

@@ -484,6 +484,12 @@ def test_batch_file__waits_for_an_answer_after_a_reconciliation(month):
     assert payments(month) == [("ann", "paid", "1"), ("bo", "paid", "20"), ("cy", "unknown", "30")]
 
 
+def hide_end_of_forwarder(month):
+    """It seems to have ended only after the export has begun, however slow the test is."""
+    heard_lately = "UPDATE lease.outbox_source SET seen_at = now() + interval '1 minute' WHERE kind = %s"
+    month.place.database.query(heard_lately, [month.kind])
+
+
 @pytest.mark.default_for("postgresql")
 def test_batch_file__is_printed_only_once_its_loss_would_be_noticed(month):
     """test_promoted_replica.py has a real failover."""
@@ -501,6 +507,7 @@ def test_batch_file__is_printed_only_once_its_loss_would_be_noticed(month):
         move_mark(60_000_000)
         assert payments(month) == [("ann", "unexported", "1")]
 
+        hide_end_of_forwarder(month)
         export = month.ctl.start("books", "export", month.run, "-o", "json")
         assert any(b"waiting for the forwarder" in line for line in export.stderr)
         assert payments(month) == [("ann", "paid", "1")]
@@ -515,11 +522,13 @@ def test_batch_file__says_how_to_print_it_if_the_forwarder_stays_away(month):
     pay(month, "file", sent=1)
     month.app.forwarding.kill()
     try:
+        hide_end_of_forwarder(month)
         unprinted = books(month, "export").check(TEMPORARY)
     finally:
         month.app.forwarding = month.app.forwarder(month.place)
     assert unprinted.out == "" and "has not heard from a forwarder" in unprinted.err
     (name,) = re.findall(r"print the list with --file (\S+)", unprinted.err)
+    assert "give --file" in books(month, "export").check(NO).err
     assert [row["payee"] for row in books(month, "export", "--file", name).check(YES).json] == ["ann"]
 
 
