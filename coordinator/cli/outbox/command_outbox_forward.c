@@ -124,6 +124,7 @@ static bool announce(struct forwarder *forwarder, struct kind *kind, struct erro
     if (!kind->is_reported)
         return true;
     kind->is_reported = false;
+    log_write(&forwarder->log, LOG_INFO, "a kind is no longer refused", "of", source->kind, NULL);
     return outbox_db_clear_refusal(forwarder->sender.db, source->kind, error);
 }
 

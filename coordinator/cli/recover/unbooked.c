@@ -108,8 +108,9 @@ bool unbooked_report(struct recover *recover, const char *kind) {
     for (size_t i = 0; i < unbooked; i++)
         undecided += *db_text(rows, i, IS_UNDECIDED, NULL) == '1';
     bool is_ok = true, waits_for_periods = recover->is_waiting;
-    if (undecided > 0 && arguments_has(&recover->cli->arguments, "confirm-sent") &&
-        recover_step(recover, "confirm %zu transfers as sent", undecided)) {
+    bool confirms = undecided > 0 && arguments_has(&recover->cli->arguments, "confirm-sent") &&
+                    recover_step(recover, "confirm %zu transfers as sent", undecided);
+    if (confirms) {
         is_ok = confirm_all(recover, kind, rows);
         undecided = 0;
     }
@@ -122,8 +123,8 @@ bool unbooked_report(struct recover *recover, const char *kind) {
                     undecided);
     }
     if (unbooked > undecided)
-        recover_ask(recover, "%slet the workers book %zu payments again. Without a find, they leave them to you",
-                    waits_for_periods ? "after that, " : "", unbooked - undecided);
+        recover_ask(recover, "%slet the workers book %zu payments again%s", waits_for_periods ? "after that, " : "",
+                    unbooked - undecided, confirms ? "" : ". Without a find, they leave them to you");
     db_result_free(rows);
     return is_ok;
 }
