@@ -95,10 +95,13 @@ def duties(place):
 def check_published(place):
     """Every row once in each topic that it belongs to, rising in each partition."""
     repeats = 0
-    for topic, numbers in duties(place).items():
+    # A relay restates the keys of stragglers seconds after it has published everything else, and so perhaps during this check.
+    upto = place.database.value("SELECT max(number) FROM lease.journal WHERE event <> 'restated'")
+    for topic, due in duties(place).items():
+        numbers = [number for number in due if number <= upto]
         reader = place.reader(topic)
         kept = reader.read_all()
-        found = sorted(record.number for record in kept if not is_mark(record))
+        found = sorted(record.number for record in kept if not is_mark(record) and record.number <= upto)
         missing = sorted(set(numbers) - set(found))[:5]
         strange = sorted(set(found) - set(numbers))[:5]
         assert found == numbers, f"{topic}: missing {missing}, strange {strange}, {len(found)} of {len(numbers)}"
