@@ -3,7 +3,6 @@
 
 #include "common/clock.h"
 #include "coordinator/cli/cli_query.h"
-#include "coordinator/cli/outbox/outbox_source.h"
 
 #include <stdlib.h>
 
@@ -11,7 +10,7 @@ enum { POLL_MS = 50, NOTE_AFTER_US = 2000000, WAIT_MAX_S = 30 };
 
 struct marks {
     const char *kind;
-    char place[OUTBOX_PLACE_SIZE];
+    struct buf place;
     int64_t written; /* in the application's database */
     int64_t heard;   /* by the coordinator */
     bool is_forwarded;
@@ -20,7 +19,8 @@ struct marks {
 static void keep_written(void *context, const struct app_row *row) {
     struct marks *marks = context;
     marks->written = strtoll(row->values[0], NULL, 10);
-    snprintf(marks->place, sizeof marks->place, "%s", row->values[1]);
+    buf_reset(&marks->place);
+    buf_append_text(&marks->place, row->values[1]);
 }
 
 static bool read_written(struct app_db *db, struct marks *marks, struct error *error) {
@@ -43,7 +43,7 @@ static bool read_heard(struct db *coordinator, struct marks *marks, struct error
     struct error cause;
     db_params_init(&params);
     db_param_text(&params, marks->kind);
-    db_param_text(&params, marks->place);
+    db_param_text(&params, buf_text(&marks->place));
     bool is_ok = db_query_text(coordinator, cli_query("books/export_heard"), &params, &row, &cause);
     if (is_ok) {
         marks->heard = strtoll(db_text(row, 0, 0, NULL), NULL, 10);
@@ -96,5 +96,6 @@ bool export_mark_await(struct cli *cli, struct app_db *db, const char *kind, enu
     bool is_ok = read_written(db, &marks, error) &&
                  poll_until_above(cli, coordinator, db, &marks, wanted == EXPORT_MARK_NEWER ? marks.written : 0, error);
     db_free(coordinator);
+    buf_release(&marks.place);
     return is_ok;
 }
